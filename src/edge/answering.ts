@@ -28,8 +28,7 @@ import type { Proxies } from './proxies.ts'
 import { historyQuery, readAs } from './reads.ts'
 import type { FirstPage, HistoryPage, ReadAnswer, TopicReader } from './reads.ts'
 import type { Addressee } from './render.ts'
-import { ctrlMessage, errorMessage, metaMessage, replyMessage } from './render.ts'
-import type { ServerMessage } from './server-message.ts'
+import { ctrlMessage, metaMessage, replyMessage, noOwnerMessage } from './render.ts'
 import type { Subscriber } from './topics.ts'
 import { work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
@@ -168,7 +167,7 @@ export class Answering {
     const payer = payerOf(subscriber)
     debts.charge(payer, list.topics.length * work.question) // for its place in the list
     const items = await inOrder(list, { uid, payer, cards, ask }, until)
-    if (items === undefined) return yield [unreachable(to, ts)]
+    if (items === undefined) return yield [noOwnerMessage(to, ts)]
     const search = this.#search(answer, asked, frames, async (data, topic = reader.topic) => {
       // The page before has been written by now.
       frames.isDeleted = proxies.get(topic)?.sessions.get(subscriber.sid)?.deletedFromNow()
@@ -218,7 +217,7 @@ export class Answering {
         failed = 0
         yield () => frames.add(readable(reader.subscriber, rows))
       } else if (frames.count === 0 || ++failed === maxTries) {
-        return yield [...frames.rest(true), unreachable(to, ts)]
+        return yield [...frames.rest(true), noOwnerMessage(to, ts)]
       } else await this.#pause()
     }
     yield frames.count === 0 ? [ctrlMessage(to, 204, ts, { what: 'sub' })] : frames.rest()
@@ -241,7 +240,7 @@ export class Answering {
         const shown = isFirst
           ? await this.#withCards(some, part.ims, payer, until)
           : await this.#again(() => this.#withCards(some, part.ims, payer))
-        if (shown === undefined) return yield [...frames.rest(true), unreachable(to, ts)]
+        if (shown === undefined) return yield [...frames.rest(true), noOwnerMessage(to, ts)]
         yield () => frames.add(readable(reader.subscriber, shown))
       }
       const next: GetQuery['sub'] = rest.next
@@ -249,7 +248,7 @@ export class Answering {
       const more: ReadAnswer | undefined = await this.#again(() =>
         this.#read(reader, { what: ['sub'], sub: next }),
       )
-      if (more === undefined) return yield [...frames.rest(true), unreachable(to, ts)]
+      if (more === undefined) return yield [...frames.rest(true), noOwnerMessage(to, ts)]
       rest = more.parts.find((found): found is MetaPart => found.kind === 'meta')
     }
     yield frames.rest()
@@ -279,7 +278,7 @@ export class Answering {
     const payer = payerOf(reader.subscriber)
     const card =
       part.peer === undefined ? null : await this.#deps.cards.card(part.peer, payer, until)
-    if (card === undefined) return void reader.subscriber.deliver(unreachable(to, ts))
+    if (card === undefined) return void reader.subscriber.deliver(noOwnerMessage(to, ts))
     if (card === null) return this.#writePart(reader.subscriber, to, part, ts)
     const value = { ...(part.value as { [key: string]: Json }) }
     if (part.ims === undefined || card.updated > part.ims) putColumns(value, card, shownColumns)
@@ -341,12 +340,4 @@ export class Answering {
   #pause(): Promise<void> {
     return new Promise((resolve) => void this.#deps.timers.after(retryMs, resolve))
   }
-}
-
-/**
- * Part of the answer did not come before the deadline. The request only read, so it changed
- * nothing.
- */
-function unreachable(to: Addressee, ts: number): ServerMessage {
-  return errorMessage(to, 'no-owner', ts)
 }

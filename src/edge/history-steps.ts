@@ -6,7 +6,7 @@ import type { PageFrames } from './heard-deletions.ts'
 import type { Steps } from './long-answers.ts'
 import { historyQuery } from './reads.ts'
 import type { FirstPage, HistoryPage, ReadAnswer } from './reads.ts'
-import { ctrlMessage, dataMessage, errorMessage } from './render.ts'
+import { ctrlMessage, dataMessage, noOwnerMessage } from './render.ts'
 import type { ServerMessage } from './server-message.ts'
 
 /**
@@ -32,7 +32,7 @@ export async function* historySteps(
   /** Null: the rest was deleted meanwhile, or the user lost the right to read. */
   const show = (page: HistoryPage | null | undefined): ServerMessage[] => {
     ranges = below(ranges, page?.cutAt ?? 0)
-    if (page === undefined) return [errorMessage(to, 'no-owner', ts)]
+    if (page === undefined) return [noOwnerMessage(to, ts)]
     const shown = (page?.messages ?? []).map(([seq, from, at, head, content]) => {
       const data = { seq, from, ts: at, head, content }
       return frames.add(dataMessage(to.topic ?? '', data, part.anonymous, reactions.get(seq)), seq)

@@ -3,6 +3,8 @@ import { maxChangedMembers } from '../chat/changed-members.ts'
 import type { ChangedMember, InfoEvent, PresEvent, TopicEvent } from '../chat/event.ts'
 import type { Rights } from '../chat/rights.ts'
 import { dacsOf, pres } from '../chat/turn.ts'
+import { kindOf } from '../ids/topic-name.ts'
+import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 
 interface KnownMember {
@@ -69,6 +71,12 @@ export class KnownMembers {
     }
     return known
   }
+}
+
+/** Null unless the topic is a chat or a group. */
+export function knownMembersOf(topic: TopicName, now: number): KnownMembers | null {
+  const kind = kindOf(topic)
+  return kind === 'p2p' || kind === 'grp' ? new KnownMembers(now) : null
 }
 
 /** False if the mark is no news. `read` takes `recv` with it. */

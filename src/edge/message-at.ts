@@ -2,7 +2,7 @@ import type { ReplyPart } from '../chat/outcome.ts'
 import type { MessageSearch } from './message-search.ts'
 import type { Steps } from './long-answers.ts'
 import type { HistoryPage } from './reads.ts'
-import { ctrlMessage, errorMessage } from './render.ts'
+import { ctrlMessage, errorMessage, noOwnerMessage } from './render.ts'
 
 /**
  * Finds the first message that the reader may see and that was written at `time` (ms) or later, and sends its number. It
@@ -14,7 +14,7 @@ export async function* findMessageAt(
   newest: () => Promise<HistoryPage | undefined>,
 ): Steps {
   const page = await newest()
-  if (page === undefined) return yield [errorMessage(to, 'no-owner', ts)]
+  if (page === undefined) return yield [noOwnerMessage(to, ts)]
   const [last] = page.messages
   if (last === undefined || last[2] < time)
     return yield [ctrlMessage(to, 204, ts, { what: 'data' })]
@@ -23,7 +23,7 @@ export async function* findMessageAt(
   while (low < found) {
     const middle = Math.floor((low + found) / 2)
     const answer = await more({ ...asked, before: middle + 1 })
-    if (answer === undefined) return yield [errorMessage(to, 'no-owner', ts)]
+    if (answer === undefined) return yield [noOwnerMessage(to, ts)]
     const before = answer.page?.messages[0]
     if (before !== undefined && before[2] >= time) found = before[0]
     else if (answer.page === null && !isNothing(answer.parts))

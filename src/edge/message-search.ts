@@ -7,7 +7,7 @@ import type { PageFrames } from './heard-deletions.ts'
 import type { HistoryPage, ReadAnswer } from './reads.ts'
 import type { Steps } from './long-answers.ts'
 import type { Addressee } from './render.ts'
-import { ctrlMessage, dataMessage, errorMessage } from './render.ts'
+import { ctrlMessage, dataMessage, errorMessage, noOwnerMessage } from './render.ts'
 import type { ServerMessage } from './server-message.ts'
 
 /** Messages that one request looks through. Above: the answer says that there may be more. */
@@ -51,7 +51,7 @@ export async function* searchTopic(
   const show = (it: FoundPart | null | undefined): ServerMessage[] => {
     next = 0
     if (it === null) return [end(0)]
-    if (it?.page === undefined) return [errorMessage(to, 'no-owner', ts)]
+    if (it?.page === undefined) return [noOwnerMessage(to, ts)]
     const { part: history, page } = it
     if (!isUnderstood(history, asked)) return [errorMessage(to, 'not-implemented', ts)]
     looked += countOf(history)

@@ -3,7 +3,6 @@ import { J } from '../chat/access-mode.ts'
 import type { SessionId } from '../chat/command.ts'
 import type { DataEvent, TopicEvent } from '../chat/event.ts'
 import type { GroupId } from '../ids/group-id.ts'
-import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Term } from '../raft/entry.ts'
@@ -13,7 +12,7 @@ import { maxBacklog, thinnedOut, takesOut, withoutRightsOf } from './backlog.ts'
 import type { Streamed } from './backlog.ts'
 import { evictAll, evictUser } from './evictions.ts'
 import { FanOut, newsOf } from './fan-out.ts'
-import { KnownMembers } from './known-members.ts'
+import { type KnownMembers, knownMembersOf } from './known-members.ts'
 import { KnownWatchers } from './known-watchers.ts'
 import { tellLostNews, tellLostNumber } from './lost-news.ts'
 import { lostSignals } from './lost-signals.ts'
@@ -119,8 +118,7 @@ export class ProxyTopic {
       if (resume < Math.min(seq, attachment.since)) this.#rewind(attachment, resume)
       return // it asked twice without waiting for the answer
     }
-    if (['p2p', 'grp'].includes(kindOf(this.name)))
-      this.members ??= new KnownMembers(this.#deps.now())
+    this.members ??= knownMembersOf(this.name, this.#deps.now())
     const cursor = (this.#cursor ??= seq)
     attachment.past = this.#backlog?.filter(takesOut) ?? []
     const held = attachment.enter(Math.min(resume, seq))

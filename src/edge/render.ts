@@ -66,6 +66,11 @@ export function errorMessage(
   return ctrlMessage(to, ctrl, ts, named(error, params), text)
 }
 
+/** Part of an answer did not come before the deadline. The request only read, so it changed nothing. */
+export function noOwnerMessage(to: Addressee, ts: number): ServerMessage {
+  return errorMessage(to, 'no-owner', ts)
+}
+
 /**
  * From 500 on, the code alone does not say whether the request may have been carried out. So the
  * error is named.
