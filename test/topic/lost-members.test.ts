@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { maxSmallGroup } from '../../src/chat/large-group.ts'
-import { p2pName } from '../../src/ids/topic-name.ts'
+import { grpTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { unheard, ways } from './unheard.ts'
-import { Client } from './world.ts'
+import { account, Client } from './world.ts'
 
 // What an open chat shows of the other members, after news of them were lost between nodes.
 
@@ -112,4 +112,54 @@ test('nor is anything of the members of a large group', async () => {
     await mark(ben, 'read', 1)
   })
   expect([...marks(app), ...rights(app)]).toEqual([])
+})
+
+test('no mark is told that lies below what the list of members has shown', async () => {
+  const { world, ann, ben, app, open, mark } = await scene()
+  await mark(ben, 'read', 1)
+  ben.publish(group, 'three') // the list shows it as read by him
+  ann.publish(group, 'four')
+  await world.settle()
+  app.gone()
+  const later = await open('later')
+  await unheard(world, () => mark(ben, 'recv', 4))
+  expect(marks(later)).toEqual([[ben.uid, 'recv', 4]])
+})
+
+test('a stranger who is banned has never been there', async () => {
+  const { world, ann, app, stranger } = await scene()
+  const { uid } = stranger(0)
+  await account(world, 2, uid, 'dan')
+  const ban = { kind: 'set', sub: { user: uid, mode: 'N' }, byProgram: true } as const
+  await unheard(world, async () => expect(await ann.ask(group, ban)).toMatchObject({ code: 200 }))
+  expect(rights(app)).toEqual([])
+})
+
+/** Ben is a member of Ann's channel. */
+async function channelScene() {
+  const { world, ann, ben } = await scene()
+  const channel = grpTopic(77, 1)
+  await ann.sub(channel, { create: 'chn' }, 'nch1')
+  await ann.ask(channel, { kind: 'set', sub: { user: ben.uid } })
+  const app = new Client(world, 3, ann.uid, 'in the channel')
+  const chn = `chn${channel.slice(3)}`
+  const leave = (said?: string) => ben.ask(channel, { kind: 'leave', unsub: true }, said)
+  return { world, channel, chn, ben, app, leave, read: () => ben.sub(channel, {}, chn) }
+}
+
+test('nothing shows that a former member has read the channel', async () => {
+  const { world, channel, chn, app, leave, read } = await channelScene()
+  await leave()
+  await app.sub(channel)
+  await read()
+  await leave(chn)
+  await unheard(world, async () => {})
+  expect(rights(app)).toEqual([])
+})
+
+test('a member who has left unheard is told as gone, also if they read the channel now', async () => {
+  const { world, channel, ben, app, leave, read } = await channelScene()
+  await app.sub(channel)
+  await unheard(world, () => leave().then(read))
+  expect(rights(app)).toEqual([[ben.uid, { want: 'N', given: 'N' }]])
 })
