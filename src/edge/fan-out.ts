@@ -10,6 +10,8 @@ import type { Attachment } from './attachment.ts'
 import type { KnownWatchers } from './known-watchers.ts'
 import { newsOfRow } from './lost-changes.ts'
 import type { LostChanges } from './lost-changes.ts'
+import { forgetSpeakers } from './lost-signals.ts'
+import type { Speaker } from './lost-signals.ts'
 import { MessageRun } from './server-message.ts'
 import type { ServerMessage } from './server-message.ts'
 import type { MemberRights } from './member-rights.ts'
@@ -23,6 +25,7 @@ export interface FanOutTopic {
   readonly sessions: AttachedSessions
   readonly watchers: ReadonlyMap<UserId, Watcher>
   readonly known: KnownWatchers
+  readonly speakers: Map<UserId, Speaker> | null
   /** Messages are fetched at the session's own pace. `missed`: the first for which it was too slow; null after a pause or a hole. */
   behind(attachment: Attachment, missed: DataEvent | null): void
 }
@@ -136,6 +139,8 @@ export class FanOut {
 
   info(event: InfoEvent): void {
     if (event.what === 'call' && event.toWatchers) this.isRinging = false
+    if (event.what === 'call' && event.event === 'hang-up')
+      forgetSpeakers(this.#topic.speakers, event.seq)
     const own = event.onlyOwn === true && event.from !== '' ? event.from : undefined
     if (event.onlyUser === undefined) this.#toAttached(event, own)
     if (event.toWatchers) this.#infoToWatchers(event, event.onlyUser ?? own)

@@ -9,18 +9,30 @@ import type { ProxyTopic } from './proxy-topic.ts'
 
 type Signal = InfoEvent | InviteEvent
 
+/** The session of this node by which a user has last begun or accepted a call. */
+export interface Speaker {
+  readonly sid: SessionId
+  /** That call begins behind this message. */
+  readonly after: number
+}
+
 /** Takes note of the session that begins or accepts a call. The messages about the call name only users. */
 export function noteSpeaker(
   proxy: ProxyTopic | undefined,
   { uid, sid }: { readonly uid: UserId; readonly sid: SessionId },
   command: Command,
 ): void {
-  const speaks =
-    command.kind === 'pub'
-      ? invitesToCall(command.head)
-      : command.kind === 'note' && command.event === 'accept'
-  if (speaks && proxy !== undefined && kindOf(proxy.name) === 'p2p')
-    (proxy.speakers ??= new Map()).set(uid, sid)
+  const accepts = command.kind === 'note' && command.event === 'accept'
+  const mayCall = command.kind === 'pub' && command.head !== null
+  if (!(accepts || mayCall) || proxy === undefined || kindOf(proxy.name) !== 'p2p') return
+  if (mayCall && !invitesToCall(command.head)) return
+  proxy.speakers ??= new Map()
+  proxy.speakers.set(uid, { sid, after: accepts ? command.seq - 1 : proxy.cursor })
+}
+
+/** The call that began with message `seq` is over. Other sessions may speak in the next one. */
+export function forgetSpeakers(speakers: Map<UserId, Speaker> | null, seq: number): void {
+  for (const [uid, { after }] of speakers ?? []) if (after < seq) speakers?.delete(uid)
 }
 
 /**
@@ -54,12 +66,18 @@ function signalsOf(
   if (state === 'started') return [{ kind: 'invite', uid: called, message }]
   const seq = editedBy(message.head) ?? 0
   if (seq === 0) return []
-  const info = { kind: 'info', what: 'call', seq, skipSid: '', skipOwn: false } as const
-  if (state !== 'accepted') return [{ ...info, event: 'hang-up', from: '', toWatchers: true }]
-  const accept = { ...info, event: 'accept', from: called, skipSid: speakers?.get(called) ?? '' }
+  const info = { kind: 'info', what: 'call', seq, skipOwn: false } as const
+  if (state !== 'accepted') {
+    // Who is in a later call already would take this for its end.
+    const skipSid = [...(speakers?.values() ?? [])].find(({ after }) => after >= seq)?.sid ?? ''
+    return [{ ...info, event: 'hang-up', from: '', skipSid, toWatchers: true }]
+  }
+  const taker = speakers?.get(called)
+  const skipSid = taker?.after === seq - 1 ? taker.sid : ''
+  const accept = { ...info, event: 'accept', from: called, skipSid }
   return [
     { ...accept, onlyUser: called, toWatchers: true },
-    { ...accept, onlySid: speakers?.get(caller) ?? '', toWatchers: false },
+    { ...accept, onlySid: speakers?.get(caller)?.sid ?? '', toWatchers: false },
   ]
 }
 

@@ -15,7 +15,7 @@ import { FanOut, newsOf } from './fan-out.ts'
 import { type KnownMembers, knownMembersOf } from './known-members.ts'
 import { KnownWatchers } from './known-watchers.ts'
 import { tellLostNews, tellLostNumber } from './lost-news.ts'
-import { lostSignals } from './lost-signals.ts'
+import { lostSignals, type Speaker } from './lost-signals.ts'
 import { MemberRights } from './member-rights.ts'
 import type { MemberModes, Watcher } from '../wire/topic-messages.ts'
 import { PresentMembers } from './present-members.ts'
@@ -43,7 +43,7 @@ export class ProxyTopic {
   /** Set by Reports: the rights here may be old until a new owner has answered. */
   isUnconfirmed = false
   /** Of a chat between two: the session here by which each has last begun or accepted a call. */
-  speakers: Map<UserId, SessionId> | null = null
+  speakers: Map<UserId, Speaker> | null = null
   readonly rights = new MemberRights()
   readonly #fanOut: FanOut
   readonly #deps: ProxyDeps

@@ -99,3 +99,32 @@ test('a signal that waits behind the catch-up is not told twice', async () => {
   await world.settle()
   expect(signals(ann)).toHaveLength(1)
 })
+
+test('who has called again does not hear the end of the call before', async () => {
+  const { world, chat, ann, phone, call, note } = await scene(3)
+  await call()
+  await unheard(world, async () => {
+    await note(ann, 'hang-up')
+    ann.send(chat, { ...invite, hash: 2 })
+    await world.settle()
+  })
+  expect(phone.data(chat).map(([seq]) => seq)).toEqual([1, 3])
+  expect(signals(phone)).toMatchObject([{ event: 'hang-up', seq: 1 }])
+  expect(signals(ann)).toEqual([])
+})
+
+test('the sessions of an earlier call are not taken for those of this one', async () => {
+  const { world, chat, ann, ben, phone, call, note } = await scene(3)
+  await call()
+  await note(phone, 'accept')
+  await note(ann, 'hang-up')
+  const laptop = new Client(world, 2, ann.uid, 'laptop')
+  await laptop.sub(chat)
+  const { seq } = (await laptop.ask(chat, invite)).params
+  for (const client of [ann, phone]) client.got.length = 0
+  await unheard(world, () => {
+    ben.send(chat, { kind: 'note', what: 'call', seq, event: 'accept' })
+    return world.settle()
+  })
+  expect([signals(ann), signals(phone)]).toMatchObject([[], [{ event: 'accept', seq }]])
+})
