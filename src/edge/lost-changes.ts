@@ -5,8 +5,8 @@ import { dacsOf, pres } from '../chat/turn.ts'
 import { meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { FairQueue } from '../limits.ts'
-import type { Metrics, Timers } from '../ports.ts'
+import { FairQueue, limits } from '../limits.ts'
+import type { Cancel, Metrics, Timers } from '../ports.ts'
 import type { AskEntity } from './cards.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 
@@ -14,6 +14,8 @@ import type { ProxyTopic } from './proxy-topic.ts'
 const maxQuestions = 16
 /** Pause before a question that has failed is asked again, ms. */
 const askAgainMs = 1_000
+/** The longest time that a `gone` waits for the topic's answer, ms. Above: it is told, and is nearly always true. */
+const maxDoubtMs = limits.requestDeadlineMs
 
 export interface LostChangesDeps {
   readonly ask: AskEntity
@@ -31,7 +33,7 @@ export interface LostChange {
   readonly wasReader?: boolean
 }
 
-/** Gets the user's row in the topic. Null: they are no member. */
+/** Gets the user's row in the topic. Null: they are no member, or the topic has not answered. */
 export type TakeRow = (row: MeRow | null) => void
 
 /** Sessions of one user that were attached to a topic when its `gone` came. */
@@ -39,6 +41,7 @@ interface Doubt {
   readonly sessions: Map<SessionId, TakeRow>
   /** The list has changed since the topic was asked, so the answer may be older. */
   isOvertaken: boolean
+  readonly stopTimer: Cancel
 }
 
 /**
@@ -81,25 +84,33 @@ export class LostChanges {
    * The topic's answer comes over the same link as the eviction, and so behind it.
    */
   doubt(uid: UserId, sid: SessionId, topic: TopicName, take: TakeRow): void {
-    const earlier = this.#doubts.get(keyOf(uid, topic))
+    const key = keyOf(uid, topic)
+    const earlier = this.#doubts.get(key)
     if (earlier !== undefined) return void earlier.sessions.set(sid, take)
-    const doubt = { sessions: new Map([[sid, take]]), isOvertaken: false }
-    this.#doubts.set(keyOf(uid, topic), doubt)
+    const stopTimer = this.#deps.timers.after(maxDoubtMs, () => this.#end(key, null))
+    const doubt = { sessions: new Map([[sid, take]]), isOvertaken: false, stopTimer }
+    this.#doubts.set(key, doubt)
     void this.#settle(uid, topic, doubt)
   }
 
   async #settle(uid: UserId, topic: TopicName, doubt: Doubt): Promise<void> {
+    const key = keyOf(uid, topic)
+    const isOpen = (): boolean => this.#doubts.get(key) === doubt
     const row = await this.#queue.run(uid, async () => {
       doubt.isOvertaken = false
-      const isHere = this.#deps.proxy(meTopic(uid)) !== undefined
-      return isHere ? await this.#deps.ask(topic, { kind: 'row', uid }) : null
+      return isOpen() ? await this.#deps.ask(topic, { kind: 'row', uid }) : null
     })
-    const again = (): void => void this.#settle(uid, topic, doubt)
-    if (row === undefined) return void this.#deps.timers.after(askAgainMs, again)
-    if (doubt.isOvertaken) return again()
-    this.#doubts.delete(keyOf(uid, topic))
-    const own = row as MeRow | null
-    for (const take of doubt.sessions.values()) take(own?.visits === true ? null : own)
+    if (!isOpen()) return
+    if (doubt.isOvertaken) return void this.#settle(uid, topic, doubt)
+    const own = (row ?? null) as MeRow | null
+    this.#end(key, own?.visits === true ? null : own)
+  }
+
+  #end(key: string, row: MeRow | null): void {
+    const doubt = this.#doubts.get(key)
+    this.#doubts.delete(key)
+    doubt?.stopTimer()
+    for (const take of doubt?.sessions.values() ?? []) take(row)
   }
 
   async #ask(change: LostChange, me: ProxyTopic): Promise<void> {

@@ -94,3 +94,13 @@ test('an answer that the list has overtaken does not count', async () => {
   await release(1)
   expect(told().at(-1)).toBe('gone')
 })
+
+test('`gone` does not wait long for a topic that says nothing', async () => {
+  const { world, links, release, remove, told } = await scene()
+  links.hold(1, 3)
+  await remove()
+  await world.settle(5_000)
+  expect(told()).toEqual(['gone'])
+  await release(1)
+  expect(told()).toEqual(['gone', 'evicted'])
+})
