@@ -285,9 +285,12 @@ export class Hub implements Topics {
     const isPatient = payer === undefined && patientReads.has(ask.kind)
     const deadline = until ?? this.#clock.monotonic() + limits.requestDeadlineMs
     for (let pauseMs = firstPauseMs; ; pauseMs *= 2) {
+      const askedAt = this.#clock.monotonic()
       const answer = await this.#order(entity, ask, deadline, payer)
       const isRefused = answer instanceof Unanswered && answer.why === 'queue-full'
-      if (!isPatient || !isRefused || this.#clock.monotonic() + pauseMs >= deadline) return answer
+      // The next attempt would take as long. An overloaded owner would then work for those who have given up.
+      const now = this.#clock.monotonic()
+      if (!isPatient || !isRefused || now + pauseMs + (now - askedAt) >= deadline) return answer
       await new Promise<void>((resolve) => this.#timers.after(pauseMs, resolve))
     }
   }

@@ -2,6 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
+import { limits } from '../../src/limits.ts'
 import { crowdedBytes, fullBytes } from '../../src/owner/large-answers.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
@@ -196,4 +197,19 @@ test.each([
   expect(other.data(group).map(([seq]) => seq)).toEqual(shown)
   // With less than its limit, the client would take this page for the last one.
   expect(other.got.at(-1)).toMatchObject({ ctrl: { code: 208, params: { count: 5 } } })
+})
+
+test('a question that was refused after a long wait is not asked again: its answer would come too late', async () => {
+  const { world, other } = await scene()
+  world.waiting.set(link, fullBytes + 1)
+  const post = world.post.bind(world)
+  let asked = 0
+  world.post = (from, to, m) => {
+    if (m[0] !== topicKinds.entityRequest || m[3].kind !== 'card') return post(from, to, m)
+    world.time.after(limits.maxWaitAtOwnerMs, () => post(from, to, m))
+    return ++asked > 0
+  }
+  void world.node(2).hub.ask(other.uid, { kind: 'card' })
+  await world.settle(limits.requestDeadlineMs)
+  expect(asked).toBe(1)
 })
