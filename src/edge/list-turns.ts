@@ -31,7 +31,13 @@ type List<Rows> = (until: number) => AsyncGenerator<Rows | undefined, void>
 
 type Queue = FairQueue<UserId>
 
-interface Wait {
+/** Whose list it is, and among which places. */
+interface Claim {
+  readonly uid: UserId
+  readonly queue: Queue
+}
+
+interface Wait extends Claim {
   isWanted(): boolean
   giveUp(): void
 }
@@ -54,7 +60,7 @@ export class ListTurns {
   /** A session has no more lists here than it has steps (LongAnswers). */
   readonly #queues: readonly Queue[]
   /** What frees the place of each list that has one. */
-  readonly #places = new Set<EndTask>()
+  readonly #places = new Map<EndTask, Claim>()
   readonly #waits = new Set<Wait>()
   /** How many waits have ended so far. */
   #waited = 0
@@ -76,7 +82,7 @@ export class ListTurns {
       const waited = this.#waited
       const place = await (queue.isFull ? this.#wait(queue, answer) : this.#take(queue, answer))
       if (place === null) return yield undefined
-      this.#places.add(place)
+      this.#places.set(place, { uid: answer.reader.subscriber.uid, queue })
       const now = this.#deps.clock.monotonic()
       const rows = list(answer.isAnswered ? now + limits.requestDeadlineMs : answer.until)
       let isInCrowd = false
@@ -124,7 +130,7 @@ export class ListTurns {
         end(null)
         queue.withdraw(subscriber.uid, begin)
       }
-      const wait = { isWanted, giveUp }
+      const wait = { uid: subscriber.uid, queue, isWanted, giveUp }
       this.#waits.add(wait)
       queue.add(subscriber.uid, begin)
       this.#lookLater()
@@ -146,7 +152,17 @@ export class ListTurns {
   #look(): void {
     this.#isLooking = false
     for (const wait of this.#waits) if (!wait.isWanted()) wait.giveUp()
-    if (this.#deps.calls.lacksOwner) for (const place of this.#places) this.#free(place)
+    if (this.#deps.calls.lacksOwner) for (const place of this.#places.keys()) this.#free(place)
+    else this.#shareLongest()
     this.#lookLater()
+  }
+
+  /** The longest lists may take all their time. So while somebody waits who has none of these places, each user keeps only one. */
+  #shareLongest(): void {
+    const isLongest = ({ queue }: Claim): boolean => queue === this.#queues.at(-1)
+    const taken = [...this.#places].filter(([, claim]) => isLongest(claim))
+    const kept = new Map(taken.map(([place, { uid }]) => [uid, place]))
+    if (![...this.#waits].some((wait) => isLongest(wait) && !kept.has(wait.uid))) return
+    for (const [place, { uid }] of taken) if (kept.get(uid) !== place) this.#free(place)
   }
 }

@@ -215,6 +215,26 @@ test('the long lists of one user do not keep others from theirs', async () => {
   expect(rowsOf(other)).toBe(2)
 })
 
+test('nor do they keep others from long lists', async () => {
+  const { world, crowd } = await crowdOf(8, 2)
+  const other = await bystander(world)
+  await other.me()
+  await attach(world, crowd)
+  const topics = upTo(513).map((n) => ({ topic: grpTopic(7, n), updated: 1 }))
+  const post = world.post.bind(world)
+  world.post = (from, to, m) => {
+    const [part] = m[0] === topicKinds.answer ? m[3] : []
+    if (part?.kind === 'list') Object.assign(part, { topics })
+    return post(from, to, m)
+  }
+  delay(world, (kind, uid) => (kind === 'row-times' && uid === anna ? 3_000 : 0))
+  for (const client of crowd) client.send(me, getList)
+  await world.settle(50)
+  other.send(meTopic(bot), getList)
+  await world.settle(2_500)
+  expect(rowsOf(other)).toBe(2)
+})
+
 test.for([
   [129, 8],
   [513, 4],
