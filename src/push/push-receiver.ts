@@ -208,11 +208,13 @@ export class PushReceiver implements Receiver {
       words,
     }
     const sending: Promise<boolean>[] = []
-    await someAtOnce(askedAtOnce, readers, (reader) =>
-      this.#turns.run(topic, async () => {
+    const isCall = !isGroup && head.webrtc === 'started' // it rings only for a short time
+    await someAtOnce(askedAtOnce, readers, (reader) => {
+      const notify = async (): Promise<void> => {
         if (errand.isWanted) sending.push(...(await this.#notify(news, reader, errand)))
-      }),
-    )
+      }
+      return isCall ? notify() : this.#turns.run(topic, notify)
+    })
     return sending
   }
 

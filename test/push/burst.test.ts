@@ -11,7 +11,8 @@ function burst(answerMs: number) {
   const time = new VirtualTime()
   const seen = { asking: 0, most: 0, sent: 0 }
   const readers = Array.from({ length: 32 }, (_, n) => ({ uid: `usr${n}`, unread: 1 }))
-  const ask = async (_entity: string, { kind }: EntityRequest): Promise<EntityResponse> => {
+  const ask = async (entity: string, { kind }: EntityRequest): Promise<EntityResponse> => {
+    if (entity === 'p2pOne') return { readers: readers.slice(0, 1) } as never
     if (kind !== 'notice') return { readers } as never
     seen.most = Math.max(seen.most, ++seen.asking)
     await new Promise<void>((resolve) => time.after(answerMs, resolve))
@@ -28,13 +29,19 @@ function burst(answerMs: number) {
     const delivery = { entity: `grp${n}`, event: { kind: 'message', seq: 1 }, message }
     void receiver.take(delivery as unknown as EventDelivery, { isWanted: true, failed() {} })
   }
+  const call = (): void => {
+    const head = '{"webrtc":"started"}'
+    const invitation = async () => ({ ...(await message()), head })
+    const delivery = { entity: 'p2pOne', event: { kind: 'message', seq: 1 }, message: invitation }
+    void receiver.take(delivery as unknown as EventDelivery, { isWanted: true, failed() {} })
+  }
   const pass = async (ms: number): Promise<void> => {
     for (let left = ms; left > 0; left -= 50) {
       await new Promise((resolve) => setImmediate(resolve))
       await time.advance(50)
     }
   }
-  return { seen, pass }
+  return { seen, pass, call }
 }
 
 test('a burst of messages does not ask about all its readers at once', async () => {
@@ -47,4 +54,12 @@ test('accounts that do not answer keep no place for long', async () => {
   const { seen, pass } = burst(4_000)
   await pass(1.5 * readerPlaceMs)
   expect(seen.asking).toBe(2 * maxReadersAsked)
+})
+
+test('a call does not wait for a place', async () => {
+  const { seen, pass, call } = burst(4_000)
+  await pass(50)
+  call()
+  await pass(50)
+  expect(seen.asking).toBe(maxReadersAsked + 1)
 })
