@@ -195,8 +195,15 @@ export class FairQueue<Key> {
     this.#gauge.set(this.#waiting)
   }
 
+  /** A task that ends at once does not use up the turn. Otherwise a key with many stale tasks would never get to the others. */
   #startNext(): void {
     const [key, line] = this.#turns.next().value as [Key, Line]
+    const running = this.#running
+    do this.#startFirst(key, line)
+    while (this.#running === running && this.#lines.get(key) === line)
+  }
+
+  #startFirst(key: Key, line: Line): void {
     const task = line.tasks[line.begun++] as Task
     this.#lines.delete(key)
     if (line.begun < line.tasks.length) this.#lines.set(key, line)

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest'
+import { grpTopic } from '../../src/ids/topic-name.ts'
 import type { EndTask } from '../../src/limits.ts'
 import { limits } from '../../src/limits.ts'
 import { maxLoads } from '../../src/partition/entity-memory.ts'
@@ -18,7 +19,7 @@ async function busyDisk() {
     await it.run()
     await it.commit()
   }
-  return { ...it, reads, free }
+  return { ...it, reads, ends, free }
 }
 
 test('rows are not read for requests that would be answered too late', async () => {
@@ -36,4 +37,13 @@ test('but they are if a later request waits for them, too', async () => {
   it.ask('next', publish(2))
   await it.free()
   expect(it.sent).toEqual(['late 202', 'next 202'])
+})
+
+test('a kind of request does not lose its turn to those of its own that are too late', async () => {
+  const it = await busyDisk()
+  it.memory.loads.add('others', () => {})
+  it.ask('in time', publish(1), grpTopic(5, 7))
+  it.ends[0]!()
+  expect(it.sent).toEqual(['late queue-full'])
+  expect(it.reads).toHaveBeenCalledOnce()
 })
