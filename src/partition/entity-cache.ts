@@ -11,7 +11,7 @@ export interface Slot {
   entity: Entity | null
   /** Tasks that wait until the rows have been read, or for the next time slice. `since` is given if they are too late. */
   readonly waiting: ((since?: number) => void)[]
-  /** When the latest task began to wait for its rows, monotonic ms. */
+  /** When the latest task began to wait for its rows, monotonic ms. Infinity: one of them is never too late. */
   askedAt: number
   /** The reading of its rows has begun, or was given up. */
   isRead: boolean

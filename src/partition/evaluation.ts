@@ -46,6 +46,8 @@ export interface Evaluation<T extends Outcome | EntityResult> {
   readonly mayBeStale?: boolean
   /** It costs next to nothing, and many users wait for it. So it does not wait for a time slice. */
   readonly isUrgent?: boolean
+  /** Nobody would repeat it. So it is not refused for having waited long. */
+  readonly isPatient?: boolean
   /** The answer if the rows are larger than an entry may be. Null: the error `internal`. */
   readonly tooLarge: T | null
   rule(entity: Entity, env: Env): T
@@ -97,8 +99,10 @@ export function requestEvaluation(
   const mayBeStale = 'mayBeStale' in ask && ask.mayBeStale === true
   const rule = (entity: Entity, env: Env): EntityResult => entity.ask(ask, env)
   const changes = mayBeStale ? 'nothing' : null
-  const isUrgent = ask.kind === 'serial' // leases of logins (edge/logins.ts)
-  return { name, kind: ask.kind, sink, changes, mayBeStale, isUrgent, tooLarge: null, rule }
+  const { kind } = ask
+  const isUrgent = kind === 'serial' // leases of logins (edge/logins.ts)
+  const isPatient = kind === 'seen' || kind === 'call-end' // the owner asks these by itself, once
+  return { name, kind, sink, changes, mayBeStale, isUrgent, isPatient, tooLarge: null, rule }
 }
 
 /** Of a run of publishes: the outcome of each, and the events and outbox messages of all. */

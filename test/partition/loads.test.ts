@@ -1,9 +1,10 @@
 import { expect, test, vi } from 'vitest'
+import type { EntityRequest } from '../../src/chat/ask.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import type { EndTask } from '../../src/limits.ts'
-import { limits } from '../../src/limits.ts'
+import { limits, sliceMs } from '../../src/limits.ts'
 import { maxLoads } from '../../src/partition/entity-memory.ts'
-import { publish, withGroup } from './world.ts'
+import { publish, topic, uid, withGroup } from './world.ts'
 
 /** A new owner whose disk is busy with others until `free`. A publish has waited for its topic too long. */
 async function busyDisk() {
@@ -46,4 +47,23 @@ test('a kind of request does not lose its turn to those of its own that are too 
   it.ends[0]!()
   expect(it.sent).toEqual(['late queue-full'])
   expect(it.reads).toHaveBeenCalledOnce()
+})
+
+test.for<[string, EntityRequest]>([
+  [uid, { kind: 'seen', when: 1, ua: '' }],
+  [topic, { kind: 'call-end', seq: 1, isLate: true }],
+])('what the owner asks of %s by itself is never too late', async ([name, ask]) => {
+  const it = await busyDisk()
+  const refused: string[] = []
+  it.partition.ask(name, ask, { released() {}, refused: (why) => void refused.push(why) })
+  it.ask('behind', publish(2))
+  it.time.advance(limits.maxWaitAtOwnerMs + 1)
+  await it.free()
+  expect(refused).toEqual([])
+
+  it.memory.slice.spent(it.time.monotonic() - sliceMs)
+  it.partition.ask(name, ask, { released() {}, refused: (why) => void refused.push(why) })
+  it.time.work(limits.maxWaitAtOwnerMs + 1)
+  it.time.advance(1)
+  expect(refused).toEqual([])
 })
