@@ -14,6 +14,8 @@ export interface Answer {
   readonly isAnswered: boolean
   /** What was asked for, if that is a search for words or for a time. */
   readonly search?: GetQuery['data'] | undefined
+  /** Which reactions were asked for. */
+  readonly react?: GetQuery['react'] | undefined
   /** Says which messages were deleted since the request. */
   readonly isDeleted?: IsDeleted | undefined
 }

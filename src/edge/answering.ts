@@ -15,6 +15,8 @@ import type { Calls } from './calls.ts'
 import type { AskEntity, Cards } from './cards.ts'
 import { PageFrames } from './heard-deletions.ts'
 import { historySteps } from './history-steps.ts'
+import { bytesOfReactions } from './kept-pages.ts'
+import type { KeptPages } from './kept-pages.ts'
 import { ListFrames } from './list-frames.ts'
 import { ListTurns } from './list-turns.ts'
 import { LongAnswers } from './long-answers.ts'
@@ -46,6 +48,7 @@ export interface AnsweringDeps {
   readonly timers: Timers
   readonly metrics: Metrics
   readonly debts: WorkDebts
+  readonly pages: KeptPages
   /** Memory for the long answers of slow clients, bytes. Missing: any. */
   readonly longAnswerBytes?: number
 }
@@ -65,6 +68,8 @@ const retryMs = 200
 const noMessages: ReadAnswer = { parts: [], page: null }
 /** In place of a dropped page whose messages were deleted meanwhile, or may not be read any more. */
 const emptyPage: HistoryPage = { messages: [], cutAt: null, bytes: 0 }
+/** In place of a list of reactions that had no room to wait. */
+const droppedReactions: MetaPart = { kind: 'meta', part: 'react', value: [] }
 
 /**
  * Writes an answer as messages to the client, part by part and in order. Fetches what the owners of
@@ -113,13 +118,27 @@ export class Answering {
   }
 
   /** Resolves when everything is written, or the session is gone. */
-  async writeRest(answer: Answer, parts: readonly ReplyPart[], page: NextPage): Promise<void> {
+  writeRest(answer: Answer, parts: readonly ReplyPart[], page: NextPage): Promise<void> {
+    const payer = payerOf(answer.reader.subscriber)
+    let giveBack: (() => void) | null = null
+    const waiting = parts.map((part) => {
+      // The page brings its reactions. The empty list only says that there are some.
+      if (part.kind === 'history') return part.reactions ? { ...part, reactions: [] } : part
+      if (part.kind !== 'meta' || part.part !== 'react') return part
+      giveBack = this.#deps.pages.keep(payer, bytesOfReactions(part.value))
+      return giveBack === null ? droppedReactions : part
+    })
+    return this.#writeParts(answer, waiting, page).finally(() => giveBack?.())
+  }
+
+  async #writeParts(answer: Answer, parts: readonly ReplyPart[], page: NextPage): Promise<void> {
     const { reader, to, ts } = answer
     const { subscriber } = reader
     for (const part of parts) {
       if (part.kind === 'ctrl') subscriber.deliver(replyMessage(to, part, ts))
       else if (part.kind === 'history') await this.#writeMessages(answer, part, page)
       else if (part.kind === 'list') await this.#writeList(answer, part)
+      else if (part === droppedReactions) await this.#write(answer, this.#reactions(answer))
       else if (part.cards === true) await this.#write(answer, this.#members(answer, part))
       else await this.#writeDescribed(answer, part)
     }
@@ -138,7 +157,13 @@ export class Answering {
   #writeMessages(answer: Answer, part: HistoryPart, kept: NextPage): Promise<void> {
     const { reader, search: asked, isDeleted } = answer
     const frames = new PageFrames(isDeleted)
-    const read = (query: GetQuery) => this.#again(() => this.#read(reader, query))
+    const read = async (query: GetQuery) => {
+      const it = await this.#again(() => this.#read(reader, query))
+      // The owner makes the reactions to all messages that are left, however few the page holds.
+      const bytes = bytesOfReactions(it?.page?.reactions)
+      this.#deps.debts.charge(payerOf(reader.subscriber), bytes * work.byteOut)
+      return it
+    }
     if (asked === undefined)
       return this.#write(answer, historySteps(answer, part, frames, kept, read), frames)
     const first = async () => {
@@ -151,6 +176,12 @@ export class Answering {
     if (asked.time !== undefined)
       return this.#write(answer, findMessageAt(search, asked.time, first))
     return this.#write(answer, searchTopic(search, part, first), frames)
+  }
+
+  async *#reactions({ reader, to, ts, react = {} }: Answer): Steps {
+    const again = await this.#again(() => this.#read(reader, { what: ['react'], react }))
+    if (again === undefined) yield [noOwnerMessage(to, ts)]
+    else this.writeNow(reader.subscriber, to, ts, again.parts)
   }
 
   /** Searches all topics of the user, the one with the newest message first. */

@@ -10,8 +10,8 @@ import { ctrlMessage, dataMessage, noOwnerMessage } from './render.ts'
 import type { ServerMessage } from './server-message.ts'
 
 /**
- * The messages, newest first and page by page; then a ctrl with their number. No variable holds a page between two steps,
- * because the next one may wait long for the user's debt. `first` and `more` give undefined if no answer comes.
+ * The messages, newest first and page by page; then a ctrl with their number. No variable holds a page or its reactions between two
+ * steps, because the next one may wait long for the user's debt. `first` and `more` give undefined if no answer comes.
  */
 export async function* historySteps(
   { to, ts }: Answer,
@@ -20,7 +20,7 @@ export async function* historySteps(
   first: () => Promise<FirstPage>,
   more: (query: GetQuery) => Promise<ReadAnswer | undefined>,
 ): Steps {
-  const reactions = new Map(part.reactions)
+  const reacted = part.reactions === undefined ? {} : { withReactions: true }
   let { ranges } = part
   let count = 0
   const isComplete = (): boolean => ranges.length === 0 || count >= part.limit
@@ -33,6 +33,7 @@ export async function* historySteps(
   const show = (page: HistoryPage | null | undefined): ServerMessage[] => {
     ranges = below(ranges, page?.cutAt ?? 0)
     if (page === undefined) return [noOwnerMessage(to, ts)]
+    const reactions = new Map(page?.reactions)
     const shown = (page?.messages ?? []).map(([seq, from, at, head, content]) => {
       const data = { seq, from, ts: at, head, content }
       return frames.add(dataMessage(to.topic ?? '', data, part.anonymous, reactions.get(seq)), seq)
@@ -43,7 +44,10 @@ export async function* historySteps(
 
   /** What was deleted meanwhile counts too, or the client would take this answer for the end of the history. */
   const read = async (): Promise<ServerMessage[]> => {
-    const answer = await more(historyQuery({ ranges, limit: part.limit - count }))
+    const answer = await more({
+      ...historyQuery({ ranges, limit: part.limit - count }),
+      ...reacted,
+    })
     const left = answer?.parts.find((it) => it.kind === 'history')?.ranges ?? ranges
     count += countIds(ranges) - countIds(left)
     ranges = left

@@ -15,6 +15,7 @@ import type { OutboxMessage } from '../chat/outcome.ts'
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import type { Attachment } from './attachment.ts'
+import { KeptPages } from './kept-pages.ts'
 import { LargeEvents } from './large-events.ts'
 import { Calls } from './calls.ts'
 import type { AskEntity } from './cards.ts'
@@ -103,7 +104,9 @@ export class Hub implements Topics {
     const order: typeof this.order = (...request) => this.#order(...request)
     this.#publishes = new Publishes({ partitions, calls, order, clock, metrics, debts })
     const proxies = this.#proxies
-    const pages = share('kept_page_bytes', 'Pages of history that have come before their turn')
+    const pages = new KeptPages(
+      share('kept_page_bytes', 'Pages of history that have come before their turn'),
+    )
     this.#requests = new Requests({ ...deps, calls, proxies, ask, askIfReadable, debts, pages })
     this.#search = new Searches({
       ask,

@@ -6,13 +6,14 @@ import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { limits } from '../limits.ts'
-import type { MemoryShare } from '../limits.ts'
 import { expandData, topicKinds } from '../wire/topic-messages.ts'
 import type { Page, PageMessage } from '../wire/topic-messages.ts'
 import { payerOf, principalOf } from './addressee.ts'
 import type { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
 import type { IsDeleted } from './heard-deletions.ts'
+import { bytesOfMessages, bytesOfReactions } from './kept-pages.ts'
+import type { KeptPages } from './kept-pages.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 import type { PulledPage, Unpulled } from './pulls.ts'
 import type { Subscriber } from './topics.ts'
@@ -31,6 +32,8 @@ export interface HistoryPage {
   readonly cutAt: number | null
   /** What the owner read for it. */
   readonly bytes: number
+  /** From the answer to which the page belongs. */
+  readonly reactions?: HistoryPart['reactions']
 }
 
 export interface ReadAnswer {
@@ -67,36 +70,39 @@ export class AwaitedPage {
   readonly isDeleted: IsDeleted | undefined
   /** What a search has found is kept while the node has room: the owner would have to search again. */
   readonly #isSearch: boolean
-  readonly #memory: MemoryShare
-  /** What it has of `#memory`. */
-  #bytes = 0
+  readonly #kept: KeptPages
+  /** They come with the answer, and are kept or dropped with the page. */
+  #reactions: HistoryPart['reactions']
+  #giveBack: (() => void) | null = null
   #resolve: ((page: FirstPage) => void) | null = null
   /** Null once it is handed over. */
   #page: Promise<FirstPage> | null = new Promise((resolve) => (this.#resolve = resolve))
 
-  /** `memory`: for all pages of the node that have come before their turn. */
-  constructor(part: HistoryPart, isDeleted: IsDeleted | undefined, memory: MemoryShare) {
-    this.#memory = memory
+  constructor(part: HistoryPart, isDeleted: IsDeleted | undefined, kept: KeptPages) {
+    this.#kept = kept
+    this.#reactions = part.reactions
     this.isDeleted = isDeleted
     this.#isSearch = part.search !== undefined
     this.command = { kind: 'get', query: historyQuery(part) }
   }
 
-  /** `unpaid`: how many pieces of work wait for the user's debt. */
-  take(page: HistoryPage | undefined, unpaid = 0): void {
-    const resolve = this.#resolve
+  /** `unpaid`: how many pieces of work wait for the debt of `payer`. */
+  take(page: HistoryPage | undefined, payer = '', unpaid = 0): void {
+    const [resolve, reactions] = [this.#resolve, this.#reactions]
     this.#resolve = null
-    if (resolve === null || page === undefined || this.#page === null) return resolve?.(page)
-    const waitsLong = unpaid >= maxUnpaid && !this.#isSearch && page.bytes > smallPageBytes
-    if (waitsLong || this.#memory.isFull) return resolve('dropped')
-    this.#memory.add((this.#bytes = page.bytes))
-    resolve(page)
+    this.#reactions = undefined
+    if (resolve === null || page === undefined) return resolve?.(undefined)
+    if (this.#page === null) return resolve({ ...page, reactions })
+    const bytes = bytesOfMessages(page.messages) + bytesOfReactions(reactions)
+    const waitsLong = unpaid >= maxUnpaid && !this.#isSearch && bytes > smallPageBytes
+    if (!waitsLong) this.#giveBack = this.#kept.keep(payer, bytes)
+    resolve(this.#giveBack === null ? 'dropped' : { ...page, reactions })
   }
 
   /** The page is not held here any longer. Call it also if nobody needs the page. Further calls give undefined. */
   async handOver(): Promise<FirstPage> {
-    this.#memory.add(-this.#bytes)
-    this.#bytes = 0
+    this.#giveBack?.()
+    this.#giveBack = null
     const page = this.#page
     this.#page = null
     return page ?? undefined
@@ -132,7 +138,8 @@ export function readAs(
     (m) => {
       if (m[0] === topicKinds.page) {
         if (parts === undefined) return 'more' // the answer was lost with a link, and comes again
-        took({ parts, page: pageOf(m) })
+        const reactions = parts.find((part) => part.kind === 'history')?.reactions
+        took({ parts, page: { ...pageOf(m), reactions } })
         return 'done'
       }
       if (m[0] !== topicKinds.answer) return 'more'

@@ -9,7 +9,6 @@ import { partitionOf } from '../ids/routing-key.ts'
 import { kindOf, meTopic } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
-import type { MemoryShare } from '../limits.ts'
 import type { Clock, Logger, Timers } from '../ports.ts'
 import { addressee, madeAddressee, payerOf, principalOf, resumed } from './addressee.ts'
 import { Answering } from './answering.ts'
@@ -22,6 +21,7 @@ import type { AnswerMessage } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import { claimAlias } from './claim-alias.ts'
 import type { IsDeleted } from './heard-deletions.ts'
+import type { KeptPages } from './kept-pages.ts'
 import { awaitOwnNews } from './own-news.ts'
 import type { Proxies } from './proxies.ts'
 import { AwaitedPage, pageOf } from './reads.ts'
@@ -35,8 +35,6 @@ interface RequestsDeps extends Omit<AnsweringDeps, 'cards'> {
   /** For what answers show. Commands must not take somebody who cannot be read for nobody. */
   readonly askIfReadable: AskEntity
   readonly logger: Logger
-  /** For pages of history that have come before their turn. */
-  readonly pages: MemoryShare
 }
 
 /** Sends requests of sessions to the owners of their topics, and writes the answers. */
@@ -51,7 +49,7 @@ export class Requests {
   readonly #timers: Timers
   readonly #logger: Logger
   readonly #debts: WorkDebts
-  readonly #pages: MemoryShare
+  readonly #pages: KeptPages
 
   constructor(deps: RequestsDeps) {
     this.#count = deps.partitions
@@ -118,7 +116,7 @@ export class Requests {
         const doubt = isDoubtful || isDoubted
         if (m[0] === topicKinds.page) {
           if (awaited === null) return 'more' // its answer was lost with a link, and comes again
-          awaited.take(pageOf(m), this.#debts.waitingOf(payerOf(from)))
+          awaited.take(pageOf(m), payerOf(from), this.#debts.waitingOf(payerOf(from)))
           return 'done'
         }
         if (m[0] !== topicKinds.answer) return 'more'
@@ -299,10 +297,10 @@ export class Requests {
     if (isEarly) done()
     const { topic, asChan } = request
     const reader = { topic, partition: partitionOf(topic, this.#count), asChan, subscriber: from }
-    const search = searchOf(request.command)
+    const [search, react] = [searchOf(request.command), queryOf(request.command)?.react]
     this.#answering
       .writeRest(
-        { reader, to, ts, until, isAnswered, search, isDeleted: awaited?.isDeleted },
+        { reader, to, ts, until, isAnswered, search, react, isDeleted: awaited?.isDeleted },
         rest,
         () => awaited?.handOver() ?? nothing,
       )
@@ -362,6 +360,11 @@ function isUnknown({ kind }: Command, [, , , parts]: AnswerMessage): boolean {
 function isNoMember(command: Command, [, , , [first]]: AnswerMessage): boolean {
   const attachOnly = command.kind === 'sub' && command.attachOnly === true
   return attachOnly && first?.kind === 'ctrl' && first.error === 'no-answer'
+}
+
+function queryOf(command: Command): GetQuery | undefined {
+  if (command.kind === 'sub') return command.get
+  return command.kind === 'get' ? command.query : undefined
 }
 
 function searchOf(command: Command): GetQuery['data'] {

@@ -63,13 +63,13 @@ test.each([
 
   const askOften = async (): Promise<void> => {
     for (let i = 0; i < 12; i++) reader.send(topic, command)
-    expect(await held()).toBe(where === 'me' ? 0 : 4)
+    expect(await held()).toBe(where === 'me' ? 0 : 2)
   }
 
   await askOften()
   for (let step = 0; unpaid.length > 0; step++) {
     for (const pay of unpaid.splice(0)) pay()
-    if (step === 0) expect(await held()).toBeLessThan(5)
+    if (step === 0) expect(await held()).toBeLessThan(3)
     else await world.settle()
   }
   expect(reader.got.filter((m) => m.ctrl?.params?.count === 5)).toHaveLength(12)
@@ -93,7 +93,7 @@ test('a session that ends gives back the memory of its pages', async () => {
   for (const pay of unpaid.splice(0)) pay()
   expect(await held()).toBe(0)
   for (let i = 0; i < 6; i++) reader.send(group, search)
-  expect(await held()).toBe(4)
+  expect(await held()).toBe(2)
 })
 
 /** Holds back the messages of this kind to node 2. Call the result to let them go. */
@@ -177,4 +177,74 @@ test('few large messages wait for the answer to a {sub}, and all arrive', async 
   letGo()
   await world.settle(1_000)
   expect([seqs(reader), seqs(late)]).toEqual([upTo(61), upTo(61)])
+})
+
+/** From now on the steps of this user wait. The result lets those go that wait by then, and says if there were any. */
+function inDebt(world: World, { uid }: Client): () => boolean {
+  const unpaid: (() => void)[] = []
+  vi.spyOn(world.node(2).hub.debts, 'paid').mockImplementation((payer) =>
+    payer === uid ? new Promise((pay) => unpaid.push(pay)) : Promise.resolve(),
+  )
+  return () => unpaid.splice(0).map((pay) => pay()).length > 0
+}
+
+test.each([
+  ['history', { what: ['data'] }],
+  ['searches that find nothing', { what: ['data'], data: { search: 'other' } }],
+] as const)('one user who waits for %s makes nobody else read twice', async (_, query) => {
+  const nodes = { nodes: 2, owner: 1, place: () => 2, longAnswerBytes: 2_000_000 }
+  const { world, clients } = await Scene.make(nodes, 2)
+  const [greedy, other] = [clients[0]!, clients[1]!]
+  for (let i = 0; i < 3; i++) greedy.publish(group, large)
+  await world.settle()
+  inDebt(world, greedy)
+  for (let i = 0; i < 8; i++) greedy.send(group, { kind: 'get', query })
+  await world.settle()
+  const posted = vi.spyOn(world, 'post')
+  // As when an app opens a chat: the page comes while the members are listed.
+  other.send(group, { kind: 'get', query: { what: ['sub', 'data'] } })
+  await world.settle()
+  expect(other.got.at(-1)).toMatchObject({ ctrl: { code: 208, params: { count: 3 } } })
+  expect(posted.mock.calls.filter(([, , m]) => m[0] === topicKinds.page)).toHaveLength(1)
+})
+
+test('a search counts with what it has found, not with what it has looked through', async () => {
+  const { world, writer, reader } = await scene()
+  for (let i = 0; i < 3; i++) writer.publish(group, large)
+  await world.settle()
+  const held = follow(world, (m) => (m[0] === topicKinds.page ? [m[2]] : []))
+  inDebt(world, reader)
+  const query = { what: ['data'], data: { search: 'other' } } as const
+  for (let i = 0; i < 8; i++) reader.send(group, { kind: 'get', query })
+  expect(await held()).toBe(8)
+})
+
+test('reactions wait only while there is room, and all arrive', async () => {
+  const { world, writer, reader } = await scene()
+  for (let i = 0; i < 5; i++) writer.publish(group, large)
+  for (const seq of upTo(5)) await writer.ask(group, { kind: 'set', react: { seq, val: '👍' } })
+  const held = follow(world, (m) =>
+    (m[0] === topicKinds.answer ? m[3] : []).flatMap((part) => {
+      if (part.kind === 'history') return part.reactions?.slice(0, 1) ?? []
+      return part.kind === 'meta' ? [part.value as object] : []
+    }),
+  )
+  const pay = inDebt(world, reader)
+  const query = { what: ['data', 'react'], react: { limit: 4 }, withReactions: true } as const
+  const ask = async (): Promise<void> => {
+    reader.send(group, { kind: 'get', query })
+    await world.settle()
+  }
+  reader.got.length = 0
+  for (let i = 0; i < 6; i++) await ask()
+  expect(await held()).toBe(2 + 2) // those of two pages, and two lists
+  pay()
+  expect(await held()).toBe(2) // none of a page between two steps
+  while (pay()) await world.settle()
+  const reacts = [{ val: '👍', count: 1, users: [writer.uid] }]
+  const all = (kind: string) => reader.got.filter((m) => kind in m).map((m) => m[kind])
+  expect(all('data')).toMatchObject(Array(6 * 5).fill({ react: reacts }))
+  expect(all('meta')).toMatchObject(Array(6).fill({ react: Array(4).fill({ reacts }) }))
+  for (let i = 0; i < 6; i++) await ask()
+  expect(await held()).toBe(2 + 2) // the memory was given back
 })
