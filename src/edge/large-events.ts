@@ -7,6 +7,9 @@ import type { Streamed } from './backlog.ts'
 /** Events up to this size are bounded by their number alone, bytes. */
 const smallBytes = 1_024
 
+/** So much of large events may wait in each topic although the node has no room, bytes. So other topics cost no call its offer. */
+const ownBytes = 64 * 1024
+
 /** A note may wait for many sessions, and is weighed once. */
 const noteBytes = new WeakMap<Streamed, number>()
 
@@ -38,9 +41,10 @@ export class LargeEvents {
   /** Adds the event to the backlog of `proxy`, or what there is room for. */
   add(proxy: object, backlog: Streamed[], event: Streamed): void {
     const bytes = largeBytes(event)
-    if (!this.#memory.isFull) {
+    const withIt = (this.#bytes.get(proxy) ?? 0) + bytes
+    if (!this.#memory.isFull || (bytes > 0 && withIt <= ownBytes)) {
       backlog.push(event)
-      if (bytes > 0) this.#count(proxy, (this.#bytes.get(proxy) ?? 0) + bytes)
+      if (bytes > 0) this.#count(proxy, withIt)
       return
     }
     // Numbers that follow each other are joined: each costs a call. Watchers get the news when the messages are fetched.

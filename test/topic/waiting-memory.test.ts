@@ -1,9 +1,12 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
+import type { InfoEvent } from '../../src/chat/event.ts'
 import { maxHeldBytes } from '../../src/edge/attachment.ts'
+import { LargeEvents } from '../../src/edge/large-events.ts'
 import { ProxyTopic } from '../../src/edge/proxy-topic.ts'
 import { meTopic } from '../../src/ids/topic-name.ts'
+import { MemoryShare } from '../../src/limits.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
@@ -247,4 +250,14 @@ test('reactions wait only while there is room, and all arrive', async () => {
   expect(all('meta')).toMatchObject(Array(6).fill({ react: Array(4).fill({ reacts }) }))
   for (let i = 0; i < 6; i++) await ask()
   expect(await held()).toBe(2 + 2) // the memory was given back
+})
+
+test('a topic keeps the signals of a call although others have filled the backlogs', () => {
+  const backlogs = new LargeEvents(new MemoryShare(1, { set() {} }))
+  const note = (sdp: string) =>
+    ({ kind: 'info', what: 'call', event: 'offer', payload: { sdp } }) as unknown as InfoEvent
+  backlogs.add({}, [], note(large))
+  const [proxy, backlog] = [{}, []]
+  for (let i = 0; i < 100; i++) backlogs.add(proxy, backlog, note('x'.repeat(10_000)))
+  expect(backlog).toHaveLength(6)
 })
