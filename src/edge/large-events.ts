@@ -10,6 +10,9 @@ const smallBytes = 1_024
 /** So much of large events may wait in each topic although the node has no room, bytes. So other topics cost no call its offer. */
 const ownBytes = 64 * 1024
 
+/** Events that the number of a message overtakes to join an earlier one. Above: it waits by itself. */
+const maxOvertaken = 1_024
+
 /** A note may wait for many sessions, and is weighed once. */
 const noteBytes = new WeakMap<Streamed, number>()
 
@@ -47,15 +50,11 @@ export class LargeEvents {
       if (bytes > 0) this.#count(proxy, withIt)
       return
     }
-    // Numbers that follow each other are joined: each costs a call. Watchers get the news when the messages are fetched.
+    if (bytes > 0) return event.kind === 'data' ? addNumber(backlog, event.seq) : undefined
+    // Watchers get the news when the messages are fetched.
     const last = backlog.at(-1)
-    const passed = last?.kind === 'passed' ? last.seq : 0
-    if (passed > 0 && isNews(event) && (event.seq ?? 0) <= passed) return
-    if (bytes === 0) backlog.push(event)
-    else if (event.kind === 'data') {
-      if (passed > 0) backlog.pop()
-      backlog.push({ kind: 'passed', seq: Math.max(passed, event.seq) })
-    }
+    const isCovered = last?.kind === 'passed' && isNews(event) && (event.seq ?? 0) <= last.seq
+    if (!isCovered) backlog.push(event)
   }
 
   /** Call it when events have left the backlog of `proxy`. */
@@ -69,4 +68,21 @@ export class LargeEvents {
     if (bytes === 0) this.#bytes.delete(proxy)
     else this.#bytes.set(proxy, bytes)
   }
+}
+
+/** Each number costs a call, and a topic that brings more than one in that time would never catch up. So numbers are joined. */
+function addNumber(backlog: Streamed[], seq: number): void {
+  const least = Math.max(0, backlog.length - maxOvertaken)
+  let at = backlog.length - 1
+  while (at > least && mayBeOvertaken(backlog[at]!)) at--
+  const earlier = backlog[at]
+  if (earlier?.kind === 'passed') backlog[at] = { kind: 'passed', seq: Math.max(earlier.seq, seq) }
+  else backlog.push({ kind: 'passed', seq })
+}
+
+/** True for what comes with most messages: marks, news, and small messages, which the same call brings in their order. */
+function mayBeOvertaken(event: Streamed): boolean {
+  if (event.kind === 'data') return largeBytes(event) === 0
+  if (event.kind !== 'info' && event.kind !== 'pres') return false
+  return event.what === 'read' || event.what === 'recv' || isNews(event)
 }

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
 import type { InfoEvent } from '../../src/chat/event.ts'
 import { maxHeldBytes } from '../../src/edge/attachment.ts'
+import type { Streamed } from '../../src/edge/backlog.ts'
 import { LargeEvents } from '../../src/edge/large-events.ts'
 import { ProxyTopic } from '../../src/edge/proxy-topic.ts'
 import { meTopic } from '../../src/ids/topic-name.ts'
@@ -260,4 +261,20 @@ test('a topic keeps the signals of a call although others have filled the backlo
   const [proxy, backlog] = [{}, []]
   for (let i = 0; i < 100; i++) backlogs.add(proxy, backlog, note('x'.repeat(10_000)))
   expect(backlog).toHaveLength(6)
+})
+
+test.each([
+  ['a mark', { kind: 'info', what: 'recv' }, [3]],
+  ['a small message', { kind: 'data', content: '1' }, [3]],
+  ['a deletion', { kind: 'pres', what: 'del' }, [1, 2, 3]],
+  ['an eviction', { kind: 'evict' }, [1, 2, 3]],
+  ['a change of rights', { kind: 'modes' }, [1, 2, 3]],
+])('messages without room are fetched together, if they may overtake %s', (_, between, numbers) => {
+  const backlogs = new LargeEvents(new MemoryShare(0, { set() {} }))
+  const backlog: Streamed[] = []
+  for (const seq of upTo(3)) {
+    backlogs.add(backlog, backlog, { kind: 'data', seq, content: large } as Streamed)
+    backlogs.add(backlog, backlog, between as Streamed)
+  }
+  expect(backlog.flatMap((it) => (it.kind === 'passed' ? [it.seq] : []))).toEqual(numbers)
 })
