@@ -4,6 +4,9 @@ import type { CallEvent } from '../chat/event.ts'
 import type { Cancel, Timers } from '../ports.ts'
 import type { Grace } from './grace.ts'
 
+/** If the owner is too busy to end a call, it is asked again after this pause, ms. */
+const endAgainMs = 1_000
+
 export interface CallWatchDeps {
   readonly timers: Timers
   /** How long a session may be away before it counts as gone. */
@@ -11,7 +14,7 @@ export interface CallWatchDeps {
   /** Is the session attached to the topic? */
   isHere(party: CallEvent['parties'][number]): boolean
   /** `isLate`: nobody has answered in time. Otherwise a session of the call is gone. */
-  end(seq: number, isLate: boolean): void
+  end(seq: number, isLate: boolean, tooBusy: () => void): void
 }
 
 const none: CallEvent = { kind: 'call', seq: 0, parties: [], ringsMs: 0 }
@@ -29,6 +32,7 @@ export class CallWatch {
    * not heard of all sessions yet.
    */
   #early: Cancel | null = null
+  #endingAgain: Cancel | null = null
 
   constructor(deps: CallWatchDeps) {
     this.#deps = deps
@@ -46,7 +50,7 @@ export class CallWatch {
     const { seq, parties, ringsMs } = call
     if (parties.length === 0) return
     const { timers, grace } = this.#deps
-    if (ringsMs > 0) this.#ringing = timers.after(ringsMs, () => this.#deps.end(seq, true))
+    if (ringsMs > 0) this.#ringing = timers.after(ringsMs, () => this.#end(seq, true))
     const check = (): void => {
       this.#early = null
       this.check()
@@ -58,7 +62,12 @@ export class CallWatch {
 
   /** A session has left the topic. */
   left(sid: SessionId): void {
-    if (this.#call.parties.some((party) => party.sid === sid)) this.#deps.end(this.#call.seq, false)
+    if (this.#isParty(sid)) this.#end(this.#call.seq, false)
+  }
+
+  /** The owner was too busy for the hang-up of a session. Its app does not learn that, and may stay attached for days. */
+  missedHangUp(sid: SessionId, seq: number): void {
+    if (this.#isParty(sid)) this.#endLater(seq, false)
   }
 
   /** Sessions may be gone. */
@@ -67,14 +76,31 @@ export class CallWatch {
     const { seq, parties } = this.#call
     const isBroken = parties.some((party) => !this.#deps.isHere(party))
     sometimes(isBroken, 'owner: a call lost one of its sessions')
-    if (isBroken) this.#deps.end(seq, false)
+    if (isBroken) this.#end(seq, false)
   }
 
   close(): void {
     this.#ringing?.()
     this.#early?.()
+    this.#endingAgain?.()
+    this.#endingAgain = null
     this.#ringing = null
     this.#early = null
     this.#call = none
+  }
+
+  #isParty(sid: SessionId): boolean {
+    return this.#call.parties.some((party) => party.sid === sid)
+  }
+
+  #end(seq: number, isLate: boolean): void {
+    this.#deps.end(seq, isLate, () => this.#endLater(seq, isLate))
+  }
+
+  /** A call has one such timer, however often its end is refused. */
+  #endLater(seq: number, isLate: boolean): void {
+    if (seq !== this.#call.seq) return
+    this.#endingAgain?.()
+    this.#endingAgain = this.#deps.timers.after(endAgainMs, () => this.#end(seq, isLate))
   }
 }

@@ -37,7 +37,7 @@ export interface OwnerTopicDeps extends GraceDeps {
   /** The last session of a user has left their `me`. `userAgent`: null if all were in the background. */
   seen(uid: UserId, userAgent: string | null): void
   /** A call between the two users of the topic must end. */
-  endCall(topic: TopicName, seq: number, isLate: boolean): void
+  endCall(topic: TopicName, seq: number, isLate: boolean, tooBusy: () => void): void
 }
 
 /**
@@ -215,6 +215,10 @@ export class OwnerTopic {
     this.#lastAgent = null
   }
 
+  missedHangUp(sid: SessionId, seq: number): void {
+    this.#calls?.missedHangUp(sid, seq)
+  }
+
   /** All sessions of a user are detached. */
   evict(uid: UserId): void {
     this.presence.evict(uid)
@@ -312,7 +316,7 @@ export class OwnerTopic {
     return new CallWatch({
       ...this.#deps,
       isHere: ({ node, sid }) => this.presence.holds(node, sid),
-      end: (seq, isLate) => this.#deps.endCall(this.name, seq, isLate),
+      end: (...ending) => this.#deps.endCall(this.name, ...ending),
     })
   }
 

@@ -46,7 +46,11 @@ export class Talk {
         listened?.publish(events)
         if (command.kind === 'note') this.#topics.overhear(topic, events)
       },
-      refused: (why) => this.#refuse(from, call, topic, why),
+      refused: (why) => {
+        this.#refuse(from, call, topic, why)
+        if (why === 'queue-full' && command.kind === 'note' && command.event === 'hang-up')
+          this.#topics.find(topic)?.missedHangUp(actor.sid, command.seq)
+      },
     })
   }
 

@@ -78,7 +78,8 @@ export class TopicOwner implements PartitionListener {
       ...deps,
       seen: (uid, ua) =>
         this.#askSelf(uid as string as TopicName, { kind: 'seen', when: this.#clock.now(), ua }),
-      endCall: (name, seq, isLate) => this.#askSelf(name, { kind: 'call-end', seq, isLate }),
+      endCall: (name, seq, isLate, tooBusy) =>
+        this.#askSelf(name, { kind: 'call-end', seq, isLate }, tooBusy),
     })
     const refuse: Refuse = (from, call, name, why) => this.#refuse(from, call, name, why)
     this.#interests = new Interests(this.#topics, deps.post, refuse)
@@ -249,10 +250,12 @@ export class TopicOwner implements PartitionListener {
   }
 
   /** Asks an entity for what the owner does by itself. If there is another owner now, that one finds it out. */
-  #askSelf(name: TopicName, ask: EntityRequest): void {
+  #askSelf(name: TopicName, ask: EntityRequest, tooBusy?: () => void): void {
     this.#partitions.get(partitionOf(name, this.#count))?.ask(name, ask, {
       released: ({ events }) => this.#topics.tell(name, events),
-      refused: () => undefined,
+      refused: (why) => {
+        if (why === 'queue-full') tooBusy?.()
+      },
     })
   }
 
