@@ -131,8 +131,9 @@ export class ReleaseQueue {
     this.#commits = commits
   }
 
-  /** True if no more may be proposed until some of it has committed. */
-  get isFull(): boolean {
+  /** True if this may not be proposed until some of the rest has committed. */
+  isFullFor({ isTiny }: { readonly isTiny?: boolean }): boolean {
+    if (isTiny === true) return false
     return this.#bytes > limits.maxUncommittedBytes || this.#share.isFull
   }
 

@@ -48,6 +48,8 @@ export interface Evaluation<T extends Outcome | EntityResult> {
   readonly isUrgent?: boolean
   /** Nobody would repeat it. So it is not refused for having waited long. */
   readonly isPatient?: boolean
+  /** It writes one short row for a user who was attached. So it is taken also while too much is uncommitted. */
+  readonly isTiny?: boolean
   /** The answer if the rows are larger than an entry may be. Null: the error `internal`. */
   readonly tooLarge: T | null
   rule(entity: Entity, env: Env): T
@@ -102,7 +104,19 @@ export function requestEvaluation(
   const { kind } = ask
   const isUrgent = kind === 'serial' // leases of logins (edge/logins.ts)
   const isPatient = kind === 'seen' || kind === 'call-end' // the owner asks these by itself, once
-  return { name, kind, sink, changes, mayBeStale, isUrgent, isPatient, tooLarge: null, rule }
+  const isTiny = kind === 'seen'
+  return {
+    name,
+    kind,
+    sink,
+    changes,
+    mayBeStale,
+    isUrgent,
+    isPatient,
+    isTiny,
+    tooLarge: null,
+    rule,
+  }
 }
 
 /** Of a run of publishes: the outcome of each, and the events and outbox messages of all. */

@@ -180,7 +180,7 @@ export class Partition {
   #evaluate<T extends Outcome | EntityResult>(it: Evaluation<T>, since?: number): void {
     if (!this.#owned) return it.sink.refused('not-owner')
     const now = this.#clock.monotonic()
-    if (this.#queue.isFull || now - (since ?? now) > limits.maxWaitAtOwnerMs) {
+    if (this.#queue.isFullFor(it) || now - (since ?? now) > limits.maxWaitAtOwnerMs) {
       this.#meters.full.add()
       return it.sink.refused('queue-full')
     }
