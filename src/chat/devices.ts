@@ -48,6 +48,8 @@ export type NoticeRequest =
       readonly kind: 'device-remove'
       readonly id: string
       readonly at?: number
+      /** Only if it has not registered since then: wall clock, ms. Owners up to 0.3.26 ignore it. */
+      readonly upTo?: number
       readonly auth?: string
     }
   /** User: something in `topic` waits for them; in `seen` nothing does any more. → NoticeTargets | null */
@@ -121,8 +123,8 @@ export class Devices {
   }
 
   /** Returns false if there was none. */
-  remove(id: string, at?: number): boolean {
-    return this.#keep((device) => device.id !== id || (at !== undefined && device.at !== at))
+  remove(id: string, at?: number, upTo = Infinity): boolean {
+    return this.#keep((it) => it.id !== id || (at !== undefined && it.at !== at) || it.at > upTo)
   }
 
   /** Devices that the user has no longer, each once. */

@@ -315,8 +315,9 @@ function answerDevices(
 ): EntityResponse {
   if (ask.kind === 'notice') return devices.notice(ask.topic, ask.seen)
   if (ask.kind === 'device-remove') {
-    const { id, at, auth } = ask
-    return auth !== undefined && devices.hasOtherKey(id, auth) ? 'taken' : devices.remove(id, at)
+    const { id, at, upTo, auth } = ask
+    if (auth !== undefined && devices.hasOtherKey(id, auth)) return 'taken'
+    return devices.remove(id, at, upTo)
   }
   if ((ask.serial ?? serial) < serial) return null
   devices.add(ask.device)

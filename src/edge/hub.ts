@@ -36,7 +36,9 @@ import type { Principal, Subscriber, TopicRequest, Topics } from './topics.ts'
 import { WorkDebts, work } from './work-debts.ts'
 
 /** What logins and push read. A crowded link refuses it for a moment (owner/large-answers.ts). */
-const patientReads: ReadonlySet<EntityRequest['kind']> = new Set(['account', 'card', 'row'])
+const patientReads = ['account', 'card', 'row'] as const
+/** These, and what no client would ask for a second time. */
+const patientKinds = new Set<string>([...patientReads, 'device-remove', 'invitation-return'])
 /** Such a question is asked again after this pause, ms. Each further pause is twice as long. */
 const firstPauseMs = 250
 
@@ -279,13 +281,13 @@ export class Hub implements Topics {
   }
 
   /**
-   * Repeats a refused read until its deadline. Who asks does not learn the reason, and would give up as if the owner were lost.
+   * Repeats a refused question until its deadline. Who asks does not learn the reason, and would give up as if the owner were lost.
    * A request with a `payer` gets 503 at once: its client can repeat it.
    */
   async #patiently(
     ...[entity, ask, until, payer]: Parameters<AskEntity>
   ): Promise<EntityResponse | Unanswered> {
-    const isPatient = payer === undefined && patientReads.has(ask.kind)
+    const isPatient = payer === undefined && patientKinds.has(ask.kind)
     const deadline = until ?? this.#clock.monotonic() + limits.requestDeadlineMs
     for (let pauseMs = firstPauseMs; ; pauseMs *= 2) {
       const askedAt = this.#clock.monotonic()

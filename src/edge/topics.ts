@@ -7,6 +7,9 @@ import type { UserId } from '../ids/user-id.ts'
 import type { MessageRun, ServerMessage } from './server-message.ts'
 import type { WorkDebts } from './work-debts.ts'
 
+/** How long a node tries to bring about a logout or the return of an invitation, ms. No client waits for them. Above: they are lost. */
+export const maxTryingMs = 120_000
+
 /** A session that has logged in. */
 export interface Principal {
   readonly sid: SessionId

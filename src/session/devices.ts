@@ -1,7 +1,7 @@
 import type { EntityResponse } from '../chat/ask.ts'
 import { deviceName } from '../chat/devices.ts'
 import type { Device } from '../chat/devices.ts'
-import type { Topics, Unanswered } from '../edge/topics.ts'
+import { maxTryingMs, Unanswered, type Topics } from '../edge/topics.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Person } from './check-secret.ts'
 import type { Session } from './session.ts'
@@ -48,7 +48,8 @@ export async function isDeviceOf(
 
 /**
  * Tells the user's account where notices reach this device. `before`: the token that it had until now. Apps repeat this
- * at each connection, so it does no harm if nobody answers. The result resolves when it is done; null: there is nothing to tell.
+ * at each connection, so it does no harm if nobody answers. Only a logout is said once, so the node repeats it.
+ * The result resolves when it is done; null: there is nothing to tell.
  */
 export function tellDevice(session: Session, before = ''): Promise<void> | null {
   const { deps, uid, device: id, lang, sid } = session
@@ -57,7 +58,11 @@ export function tellDevice(session: Session, before = ''): Promise<void> | null 
   const device: Device = { id, platform: platformOf(session), lang, at: clock.now(), sid }
   const tell = async (): Promise<void> => {
     // A device is lost without push, too: other nodes may have it, or this one later.
-    if (before !== '') await topics.order(uid, { kind: 'device-remove', id: before })
+    const removal = { kind: 'device-remove', id: before } as const
+    const isLost = before !== '' && (await topics.order(uid, removal)) instanceof Unanswered
+    // The user may log in there again meanwhile.
+    if (isLost && id === '')
+      await topics.ask(uid, { ...removal, upTo: device.at }, clock.monotonic() + maxTryingMs)
     if (id === '') return
     if (options.takesDevices) await claimDevice(topics, session, device)
     else await takeFromOther(topics, uid, device)

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { invitationsName } from '../chat/invitations.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { Topics } from '../edge/topics.ts'
+import { maxTryingMs, type Topics } from '../edge/topics.ts'
 import { work } from '../edge/work-debts.ts'
 import { limits } from '../limits.ts'
 import { isLoginRecord, loginKey } from './accounts.ts'
@@ -122,7 +122,8 @@ export class SignUpPolicy {
     const isGood = await this.#topics.ask(invitationsName, use, until)
     if (isGood === undefined) return refusal('no-owner')
     if (isGood !== true) return badInvitation
-    return () => void this.#topics.ask(invitationsName, { kind: 'invitation-return', hash, uid })
+    const giveBack = { kind: 'invitation-return', hash, uid } as const
+    return () => void this.#topics.ask(invitationsName, giveBack, until + maxTryingMs)
   }
 
   /** The hash of the one that was brought. Null: none is needed. */

@@ -1,0 +1,142 @@
+import { afterEach, expect, test, vi } from 'vitest'
+import type { EntityRequest } from '../../src/chat/ask.ts'
+import type { NoticeTargets } from '../../src/chat/devices.ts'
+import { invitationsName } from '../../src/chat/invitations.ts'
+import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { limits, MemoryShare } from '../../src/limits.ts'
+import { Partition } from '../../src/partition/partition.ts'
+import { tellDevice } from '../../src/session/devices.ts'
+import type { SessionOptions } from '../../src/session/session-options.ts'
+import type { Session } from '../../src/session/session.ts'
+import { invitationHash, SignUpPolicy } from '../../src/session/sign-up.ts'
+import { account, Client, World } from './world.ts'
+
+// What nobody would ask for a second time, at an owner that refuses all for a while.
+
+const [annId, benId] = [userIdFromHalves(1, 1), userIdFromHalves(1, 2)]
+const chat = p2pName(annId, benId)
+const head = '{"webrtc":"started"}'
+const call = { kind: 'pub', producer: '', n: 0, hash: 1, head, content: '1', noecho: true } as const
+
+afterEach(() => void vi.restoreAllMocks())
+
+/** Node 1 owns all. Ann and Ben have their chat open on node 2. */
+async function scene() {
+  const world = await new World(2).start(1)
+  await account(world, 1, annId, 'ann')
+  await account(world, 1, benId, 'ben')
+  const [ann, ben] = [new Client(world, 2, annId, 'a'), new Client(world, 2, benId, 'b')]
+  for (const client of [ann, ben]) await client.sub(chat)
+  const { hub } = world.node(2)
+  const settled = async <T>(answer: T) => (await world.settle(), answer)
+  const whileFull = async (task: () => unknown, ms = 2_000): Promise<void> => {
+    const full = vi.spyOn(MemoryShare.prototype, 'isFull', 'get').mockReturnValue(true)
+    void task()
+    await world.settle(ms)
+    full.mockRestore()
+  }
+  const note = (by: Client, event: string, seq = 1) =>
+    settled(by.send(chat, { kind: 'note', what: 'call', seq, event }))
+  const order = (entity: string, ask: EntityRequest) => settled(hub.order(entity, ask))
+  const states = () => ben.got.flatMap(({ data }) => data?.head.webrtc ?? [])
+  return { world, hub, ann, ben, settled, whileFull, note, order, states }
+}
+
+test('a call that nobody answers ends', async () => {
+  const { world, ann, whileFull, states } = await scene()
+  await ann.ask(chat, call)
+  await whileFull(() => {}, 31_000)
+  await world.settle(2_000)
+  expect(states()).toEqual(['started', 'missed'])
+})
+
+test.for(['is gone', 'hangs up'])('a call ends whose caller %s', async (how) => {
+  const { world, ann, ben, whileFull, note, states } = await scene()
+  await ann.ask(chat, call)
+  await note(ben, 'accept')
+  await world.settle(2_000)
+  await whileFull(() => (how === 'is gone' ? ann.gone() : note(ann, 'hang-up')))
+  await world.settle(2_000)
+  expect(states()).toEqual(['started', 'accepted', 'disconnected'])
+  expect((await ben.ask(chat, call)).code).toBe(202)
+})
+
+test('a refused hang-up of another session, or of another call, ends nothing', async () => {
+  const { world, ann, ben, whileFull, note, states } = await scene()
+  const other = ann.beside('other')
+  await other.sub(chat)
+  await ann.ask(chat, call)
+  await note(ben, 'accept')
+  await whileFull(() => note(other, 'hang-up'), 0)
+  await whileFull(() => note(ann, 'hang-up', 2), 0)
+  await world.settle(2_000)
+  expect(states()).toEqual(['started', 'accepted'])
+})
+
+test('last seen is stored', async () => {
+  const { world, ann, ben, whileFull } = await scene()
+  await ann.me()
+  await whileFull(() => ann.gone())
+  await world.settle(2_000)
+  await ben.me()
+  const { sub } = await ben.ask(meTopic(benId), { kind: 'get', query: { what: ['sub'] } })
+  expect(sub[0].seen).toMatchObject({ ua: 'test' })
+})
+
+/** Ann's phone has logged in. */
+async function withPhone() {
+  const it = await scene()
+  const deps = { topics: it.hub, options: { takesDevices: true }, clock: it.world.time }
+  const session = () => ({ deps, uid: annId, serial: 1, lang: '', platform: 'ios', sid: 'a' })
+  const tell = (device: string, before = '') =>
+    tellDevice({ ...session(), device } as unknown as Session, before)
+  const devices = async () => {
+    const targets = await it.order(annId, { kind: 'notice', topic: chat, seen: [] })
+    return (targets as NoticeTargets).devices.map(({ id }) => id)
+  }
+  await it.settled(tell('phone'))
+  expect(await devices()).toEqual(['phone'])
+  return { ...it, tell, devices }
+}
+
+test('a phone that logs out gets no more notices, at the price of a few requests', async () => {
+  const { world, whileFull, tell, devices } = await withPhone()
+  const asked = vi.spyOn(Partition.prototype, 'ask')
+  await whileFull(() => tell('', 'phone'), 10_000)
+  await world.settle(10_000)
+  expect(await devices()).toEqual([])
+  expect(asked.mock.calls.filter(([, { kind }]) => kind === 'device-remove')).toHaveLength(8)
+})
+
+test('also if its account has no owner for a while', async () => {
+  const { world, tell, devices } = await withPhone()
+  world.kill(1)
+  void tell('', 'phone')
+  await world.settle(2 * limits.requestDeadlineMs)
+  await world.start(2)
+  expect(await devices()).toEqual([])
+})
+
+test('a late logout does not undo the next login', async () => {
+  const { world, whileFull, tell, devices } = await withPhone()
+  await whileFull(() => tell('', 'phone'))
+  void tell('phone')
+  await world.settle(4_000)
+  expect(await devices()).toEqual(['phone'])
+})
+
+test('an invitation of which no account came is good again', async () => {
+  const { world, hub, settled, whileFull, order } = await scene()
+  const once = { uses: 1, createdAt: 0, expiresAt: world.time.now() + 60_000, note: '', usedBy: [] }
+  const invitation = { hash: invitationHash('code'), ...once }
+  await order(invitationsName, { kind: 'invitation-create', invitation })
+  const policy = new SignUpPolicy({ signUp: 'invitation' } as SessionOptions, hub)
+  const credentials = [{ meth: 'invite', val: 'code' }]
+  const request = { address: '', isAnonymous: false, isByRoot: false, credentials }
+  const take = (n: number) =>
+    settled(policy.take(request, userIdFromHalves(2, n), world.time.monotonic() + 4_000))
+  await whileFull((await take(1)) as () => void)
+  await world.settle(4_000)
+  expect(await take(2)).toBeTypeOf('function')
+})
