@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { tellDevice } from '../../src/session/devices.ts'
 import type { Session } from '../../src/session/session.ts'
-import { anna, ben } from '../chat/world.ts'
+import { anna, ben, dora } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
 import { annasWorld, cardIn, nodeOf, passwordIn } from './login-scene.ts'
 
@@ -97,6 +97,22 @@ test('only who has the password of a name that is on its way is told to try agai
   w.catchUp()
   expect(await logIn('other:another one')).toMatchObject({ uid: anna })
 })
+
+test.each(['is on its way', 'does not answer'])(
+  'who signs up again while their account %s is told to try again, and others that the name is taken',
+  async (how) => {
+    const w = await annasWorld()
+    const { signUpAs } = nodeOf(w, ({ kind }) => {
+      return how === 'does not answer' && kind === 'card' && 'lost'
+    })
+    w.late.add(dora)
+    await signUpAs('dora:secret12')
+    expect(await signUpAs('dora:secret12')).toMatchObject({ error: 'no-owner' })
+    expect(await signUpAs('dora:another one')).toMatchObject({ error: 'taken' })
+    w.catchUp()
+    expect(await nodeOf(w).signUpAs('dora:secret12')).toBe('ok')
+  },
+)
 
 test('a name that was given up is refused for good, whatever its epoch', async () => {
   const w = await annasWorld()

@@ -105,6 +105,8 @@ export function nodeOf(
       await say(session, { user: 'new', scheme: 'basic', secret: base64('dora:secret12'), cred })
       await new Promise(setImmediate)
     },
+    signUpAs: (secret: string) =>
+      say(session, { user: 'new', scheme: 'basic', secret: base64(secret) }),
     change: (secret: string) => say(session, { scheme: 'basic', secret: base64(secret) }),
     prove: (resp: string) => say(session, { cred: [{ meth: 'email', resp }] }),
     logIn: (secret: string) =>

@@ -57,6 +57,8 @@ type MadeAccount = NewAccount & { readonly serial?: number }
 
 /** A sign-up may be repeated for so long, and leads to the same account, ms. */
 const repeatedWithinMs = 10 * 60_000
+/** What is left of a request's time when it stops waiting for such an account, so that the password can be checked, ms. */
+const checkingMs = 1_500
 const taken = refusal('taken', { what: 'auth' })
 const noLogin = refusal('denied', {
   what: 'auth',
@@ -234,13 +236,14 @@ async function madeBefore(
   const known = await deps.topics.ask(loginKey(login), { kind: 'login-find' }, until)
   if (known === undefined) return refusal('no-owner') // nothing was changed yet
   if (!isLoginRecord(known) || (await isFreed(session, known.uid))) return null
-  const card = await cardSoon(deps, known.uid, until)
-  if (!card || card.state !== 'ok' || at - card.created > repeatedWithinMs) return taken
+  const card = await cardSoon(deps, known.uid, until - checkingMs)
+  if (card && (card.state !== 'ok' || at - card.created > repeatedWithinMs)) return taken
   if (hasOtherLogin(card, login)) return taken
   const checked = deps.passwords.check({ address, login, password }, known.secret)
   const isRight = (await inTime(deps, until - deps.clock.monotonic(), checked)) ?? 'queue-full'
   if (typeof isRight === 'string') return refusal(isRight)
   if (!isRight) return taken
+  if (!card) return refusal('no-owner') // their account is late, and a 409 would be final
   const refused = await refuseOldPassword(deps, login, known, taken, until)
   return refused ?? { ...account, uid: known.uid, at: card.created, serial: card.serial }
 }
