@@ -1,7 +1,7 @@
 import { sometimes } from '../assert.ts'
 import { J } from '../chat/access-mode.ts'
 import type { SessionId } from '../chat/command.ts'
-import type { DataEvent, TopicEvent } from '../chat/event.ts'
+import type { DataEvent, ModesEvent, TopicEvent } from '../chat/event.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -189,7 +189,7 @@ export class ProxyTopic {
     if (this.isUnconfirmed) this.#forgetAbsent()
     this.isUnconfirmed = false
     for (const [uid, want, given, member, reader, , read, described] of modes) {
-      this.#modes(uid, want, given, member, reader)
+      this.#modes({ uid, want, given, member, reader })
       if (this.watchers.has(uid)) this.known.confirm(uid, read, described)
       if (!this.rights.has(uid, J))
         evictUser(this, { kind: 'evict', uid, unsub: false }, this.#deps)
@@ -197,7 +197,9 @@ export class ProxyTopic {
     const from = (this.#cursor ??= seq)
     if (seq > from) {
       sometimes(true, 'topic: a proxy caught up after its owner changed')
-      this.#backlog ??= []
+      // The pages overtake what waits, and the answer lacks the rights of those who were just entering.
+      for (const event of this.#backlog ?? []) if (event.kind === 'modes') this.#passOn(event)
+      this.#backlog = this.#backlog?.filter(({ kind }) => kind !== 'modes') ?? []
       // Watchers only learn that there is something new, and the last message is enough for that.
       const needsAll = this.#hasReaders() || this.#fanOut.isRinging
       this.#deps.catchUp(this, needsAll ? from + 1 : seq, seq + 1)
@@ -220,7 +222,7 @@ export class ProxyTopic {
       const { want: wanted = 0, given: had = 0 } = this.rights.of(uid) ?? {}
       const differs = wanted !== want || had !== given
       this.#supersede([one], this.known.has(uid) ? differs : this.isUnconfirmed)
-      this.#modes(uid, want, given, member, reader)
+      this.#modes({ uid, want, given, member, reader })
       if (this.watchers.has(uid)) this.known.confirm(uid, read, described)
     }
     this.#cursor ??= seq
@@ -359,10 +361,8 @@ export class ProxyTopic {
         return // for the owner alone
       case 'invite':
         return this.#fanOut.invite(event)
-      case 'modes': {
-        const { uid, want, given, member, reader } = event
-        return this.#modes(uid, want, given, member, reader === true)
-      }
+      case 'modes':
+        return this.#modes(event)
       case 'evict':
         return evictUser(this, event, this.#deps)
       case 'closed':
@@ -388,7 +388,7 @@ export class ProxyTopic {
     return false
   }
 
-  #modes(uid: UserId, want: number, given: number, member: boolean, reader: boolean): void {
+  #modes({ uid, want, given, member, reader = false }: Omit<ModesEvent, 'kind'>): void {
     const changed = this.rights.reads(uid) !== reader
     const turns = this.rights.set(uid, want, given, member, reader)
     if (turns) this.#fanOut.pauseOrGoOn(this.sessions.ofUser(uid))

@@ -77,7 +77,6 @@ export class Interests {
     this.#modesOf(partition, name, new Map([[uid, 'auth']]), from, call, (_mode, member) => {
       // Also who is no member stays until their node says otherwise: it may never learn that they have left and come back.
       if (member) this.#topics.find(name)?.watched(from, watcher, before)
-      this.#topics.flush()
     })
   }
 
@@ -98,6 +97,7 @@ export class Interests {
     const done = (): void => {
       left--
       if (left > 0 || failed) return
+      this.#topics.flush() // the edge fetches all up to `seq`, and must know who may read it
       this.#post(from, [topicKinds.interested, call, partition.term, seq, modes, touched])
     }
     for (const [uid, visitsAs] of users) {

@@ -181,3 +181,37 @@ test('a watch that is sent again does not show a user who has hidden meanwhile',
   await world.settle(3_000)
   expect(world.node(1).owner.online(chat, guest.uid)).toBe(false)
 })
+
+test.for([
+  ['taken', 'before', 'JRWPA', 'JWPA', 0],
+  ['given', 'before', 'JWPA', 'JRWPA', 1],
+  ['taken', 'with', 'JRWPA', 'JWPA', 0],
+] as const)(
+  'a catch-up does not overtake a right that was %s %s a report that lacks a session which was just entering',
+  async ([, when, earlier, mode, count]) => {
+    const { world, links, chat, host, guest, give, hello } = await chatOfTwo()
+    const raft = world.groupOf(chat)
+    const keeper = new Client(world, 3, host.uid, 'keeps the proxy')
+    await keeper.sub(chat)
+    await give(earlier)
+    links.hold(3, 2)
+    keeper.beside('makes the node report again').send(chat, { kind: 'sub' })
+    guest.send(chat, { kind: 'sub' })
+    raft.elect(2)
+    await world.settle()
+    // Both enter, and the first makes the node report again. With 2 the first report waits too, and so will the stream.
+    links.pass(3, 2, when === 'before' ? 2 : Infinity)
+    await world.settle(0)
+    expect(world.node(3).hub.isAttached(guest.sid, chat)).toBe(true)
+    raft.commits = when === 'before'
+    host.send(chat, { kind: 'set', sub: { user: guest.uid, mode } })
+    await hello()
+    links.release(3, 2)
+    await world.settle(0)
+    raft.commits = true
+    raft.commit()
+    await world.settle()
+    expect(keeper.data(chat)).toHaveLength(1)
+    expect(guest.data(chat)).toHaveLength(count)
+  },
+)

@@ -240,3 +240,15 @@ test('a paused stream of a removed member goes on as that of a reader, who learn
   proxy.grant(1, uid, mode, mode, true)
   expect([attachment.isPaused, attachment.asChan]).toEqual([false, true])
 })
+
+test('of two catch-ups the first does not bring back a right that was taken before the end of the second', () => {
+  const { proxy, session, got } = proxyWorld(mode & ~R)
+  const give = (given: number) => ({ kind: 'modes', uid, want: mode, given, member: true }) as const
+  proxy.enter(session('in no report'), 0)
+  proxy.attached(1, 1, [])
+  proxy.events(1, [give(mode), message(3), give(mode & ~R), message(4)])
+  proxy.attached(1, 4, [])
+  proxy.caughtUp([message(1)], 2, false, 1)
+  proxy.caughtUp([message(2), message(3), message(4)], 5, false, 1)
+  expect(got.map(({ data }) => data?.seq)).not.toContain(4)
+})
