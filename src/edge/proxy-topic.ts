@@ -125,9 +125,9 @@ export class ProxyTopic {
     this.#fanOut.pauseOrGoOn([attachment])
     if (attachment.since < seq) this.#deps.behind(this, attachment, null)
     for (const event of held) {
-      if (event.kind !== 'data' || event.seq === attachment.since + 1) {
+      this.members?.follow(event) // it may have come before any session was here
+      if (event.kind !== 'data' || event.seq === attachment.since + 1)
         this.#fanOut.toSession(attachment, event)
-      }
     }
     attachment.tellNotices()
     const low = attachment.isBehind ? cursor : Math.min(attachment.since, cursor)

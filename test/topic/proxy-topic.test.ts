@@ -252,3 +252,13 @@ test('of two catch-ups the first does not bring back a right that was taken befo
   proxy.caughtUp([message(2), message(3), message(4)], 5, false, 1)
   expect(got.map(({ data }) => data?.seq)).not.toContain(4)
 })
+
+test('a mark that waited for the first session is not told again after a gap', () => {
+  const { proxy, session, got } = proxyWorld()
+  const first = session('first')
+  const mark = { kind: 'info', from: other, what: 'read', seq: 5, skipSid: '' } as const
+  proxy.events(1, [{ ...mark, skipOwn: true, toWatchers: false }])
+  proxy.enter(first, 5)
+  proxy.events(2, [{ kind: 'members', members: [{ uid: other, read: 5, recv: 5 }] }])
+  expect(got).toMatchObject([{ info: { what: 'read', seq: 5 } }])
+})
