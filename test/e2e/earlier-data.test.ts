@@ -42,6 +42,7 @@ const versions = [
   '0.3.24',
   '0.3.25',
   '0.3.26',
+  '0.3.27',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
