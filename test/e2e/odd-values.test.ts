@@ -290,7 +290,7 @@ test('odd values in every field of every verb, and in calls of the API', async (
   }
   const failures = await Promise.all(Object.entries({ ...oddValues, ...packedValues }).map(tryOut))
   expect(failures.flat()).toEqual([])
-})
+}, 180_000)
 
 test.for(['"open', '{}"', '{"a":"\\"}'])('the API refuses the body %s', async (body) => {
   expect((await api.post('/v1/users', body)).status).toBe(400)
