@@ -1,5 +1,5 @@
 import { sysTopic } from '../ids/topic-name.ts'
-import { isRequestOf } from './ask.ts'
+import { isRequestOf } from './entity-requests.ts'
 import type { EntityRequest } from './ask.ts'
 import type { Actor, Command } from './command.ts'
 import type { Entity, EntityResult, Env, Row } from './entity.ts'

@@ -1,7 +1,7 @@
 import { unreachable } from '../assert.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { isRequestOf } from './ask.ts'
+import { isRequestOf } from './entity-requests.ts'
 import type { EntityRequest, EntityResponse, FileFacts } from './ask.ts'
 import { audited } from './audit.ts'
 import type { Entity, EntityResult, Env, Row } from './entity.ts'

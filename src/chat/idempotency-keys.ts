@@ -1,4 +1,4 @@
-import { isRequestOf } from './ask.ts'
+import { isRequestOf } from './entity-requests.ts'
 import type { EntityRequest } from './ask.ts'
 import type { Json } from './command.ts'
 import type { Entity, EntityResult, Env, Row } from './entity.ts'

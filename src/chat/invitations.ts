@@ -1,5 +1,5 @@
 import type { UserId } from '../ids/user-id.ts'
-import { isRequestOf } from './ask.ts'
+import { isRequestOf } from './entity-requests.ts'
 import type { EntityRequest, EntityResponse } from './ask.ts'
 import { audited } from './audit.ts'
 import type { Entity, EntityResult, Env, Row } from './entity.ts'

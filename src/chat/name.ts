@@ -1,7 +1,7 @@
 import { sometimes, unreachable } from '../assert.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
-import { isRequestOf } from './ask.ts'
+import { isRequestOf } from './entity-requests.ts'
 import type { EntityResponse, EntityRequest, LoginRecord } from './ask.ts'
 import type { AuthLevel } from './command.ts'
 import type { Entity, Env, Row, EntityResult } from './entity.ts'

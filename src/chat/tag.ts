@@ -1,7 +1,7 @@
 import { sometimes } from '../assert.ts'
 import { topicFromKey, topicKey } from '../ids/topic-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'
-import { isRequestOf } from './ask.ts'
+import { isRequestOf } from './entity-requests.ts'
 import type { EntityRequest } from './ask.ts'
 import type { Entity, Env, Row, EntityResult } from './entity.ts'
 import type { Fact } from './fact.ts'

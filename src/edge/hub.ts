@@ -1,4 +1,4 @@
-import { entityRequests } from '../chat/ask.ts'
+import { rowOfRequest } from '../chat/entity-requests.ts'
 import type { EntityResponse, EntityRequest } from '../chat/ask.ts'
 import type { SessionId, SubCommand } from '../chat/command.ts'
 import { replies } from '../chat/replies.ts'
@@ -35,11 +35,7 @@ import { nullIfUnreadable, Unanswered } from './topics.ts'
 import type { Principal, Subscriber, TopicRequest, Topics } from './topics.ts'
 import { WorkDebts, work } from './work-debts.ts'
 
-/** What logins and push read. A crowded link refuses it for a moment (owner/large-answers.ts). */
-const patientReads = ['account', 'card', 'row'] as const
-/** These, and what no client would ask for a second time. */
-const patientKinds = new Set<string>([...patientReads, 'device-remove', 'invitation-return'])
-/** Such a question is asked again after this pause, ms. Each further pause is twice as long. */
+/** A request that is `retried` is asked again after this pause, ms. Each further pause is twice as long. */
 const firstPauseMs = 250
 
 /**
@@ -267,7 +263,7 @@ export class Hub implements Topics {
 
   /** As `ask`, for one of many: null also if the entity cannot be read. */
   async askIfReadable(...question: Parameters<AskEntity>): ReturnType<AskEntity> {
-    return nullIfUnreadable(await this.#patiently(...question))
+    return nullIfUnreadable(await this.#withRetries(...question))
   }
 
   async #ask(
@@ -276,7 +272,7 @@ export class Hub implements Topics {
     until?: number,
     payer?: string,
   ): Promise<EntityResponse | undefined> {
-    const answer = await this.#patiently(entity, ask, until, payer)
+    const answer = await this.#withRetries(entity, ask, until, payer)
     return answer instanceof Unanswered ? undefined : answer
   }
 
@@ -284,10 +280,10 @@ export class Hub implements Topics {
    * Repeats a refused question until its deadline. Who asks does not learn the reason, and would give up as if the owner were lost.
    * A request with a `payer` gets 503 at once: its client can repeat it.
    */
-  async #patiently(
+  async #withRetries(
     ...[entity, ask, until, payer]: Parameters<AskEntity>
   ): Promise<EntityResponse | Unanswered> {
-    const isPatient = payer === undefined && patientKinds.has(ask.kind)
+    const isRetried = payer === undefined && rowOfRequest(ask).retried === true
     const deadline = until ?? this.#clock.monotonic() + limits.requestDeadlineMs
     for (let pauseMs = firstPauseMs; ; pauseMs *= 2) {
       const askedAt = this.#clock.monotonic()
@@ -295,7 +291,7 @@ export class Hub implements Topics {
       const isRefused = answer instanceof Unanswered && answer.why === 'queue-full'
       // The next attempt would take as long. An overloaded owner would then work for those who have given up.
       const now = this.#clock.monotonic()
-      if (!isPatient || !isRefused || now + pauseMs + (now - askedAt) >= deadline) return answer
+      if (!isRetried || !isRefused || now + pauseMs + (now - askedAt) >= deadline) return answer
       await new Promise<void>((resolve) => this.#timers.after(pauseMs, resolve))
     }
   }
@@ -320,7 +316,7 @@ export class Hub implements Topics {
           return 'done'
         },
         (why) => resolve(new Unanswered(why)),
-        'key' in ask && ask.key !== undefined ? 'again' : entityRequests[ask.kind].repeat,
+        'key' in ask && ask.key !== undefined ? 'again' : rowOfRequest(ask).repeat,
         payer,
       )
     })

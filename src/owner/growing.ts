@@ -1,6 +1,6 @@
-import { entityRequests } from '../chat/ask.ts'
-import type { EntityRequest, EntityRequestRow } from '../chat/ask.ts'
+import type { EntityRequest } from '../chat/ask.ts'
 import type { Command } from '../chat/command.ts'
+import { rowOfRequest } from '../chat/entity-requests.ts'
 
 /**
  * True if the request makes the store larger for good, and so must wait while the disks are full.
@@ -22,10 +22,7 @@ export function isGrowing(request: Command | EntityRequest): boolean {
     case 'del':
     case 'note':
       return false
-    default: {
-      // A request that only newer nodes know has no row.
-      const row: EntityRequestRow | undefined = entityRequests[request.kind]
-      return row?.grows === true
-    }
+    default:
+      return rowOfRequest(request).grows === true
   }
 }

@@ -7,7 +7,7 @@ import type { Effect } from './effect.ts'
 import type { Slot } from './entity-cache.ts'
 import type { PartitionMemory } from './entity-memory.ts'
 import type { OwnerError } from '../errors.ts'
-import type { Receipt, Sink } from './evaluation.ts'
+import type { Evaluation, Receipt, Sink } from './evaluation.ts'
 import { dueRow, rowKey, stopRow } from './rows.ts'
 import { assert } from '../assert.ts'
 import { limits } from '../limits.ts'
@@ -132,8 +132,8 @@ export class ReleaseQueue {
   }
 
   /** True if this may not be proposed until some of the rest has committed. */
-  isFullFor({ isTiny }: { readonly isTiny?: boolean }): boolean {
-    if (isTiny === true) return false
+  isFullFor({ row }: Pick<Evaluation<Outcome>, 'row'>): boolean {
+    if (row?.tiny === true) return false
     return this.#bytes > limits.maxUncommittedBytes || this.#share.isFull
   }
 

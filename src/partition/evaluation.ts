@@ -1,5 +1,6 @@
 import type { EntityRequest } from '../chat/ask.ts'
 import type { Entity, EntityResult, Env, ChatLimits } from '../chat/entity.ts'
+import { type EntityRequestRow, rowOfRequest } from '../chat/entity-requests.ts'
 import { isTypingOrReceipt, rowOf } from '../chat/verbs.ts'
 import type { Actor, Command, PubCommand } from '../chat/command.ts'
 import { isTyping } from '../chat/note-command.ts'
@@ -44,12 +45,8 @@ export interface Evaluation<T extends Outcome | EntityResult> {
   readonly mayWait?: boolean
   /** It changes nothing, and its answer may be out of date. So the lead is not confirmed for it. */
   readonly mayBeStale?: boolean
-  /** It costs next to nothing, and many users wait for it. So it does not wait for a time slice. */
-  readonly isUrgent?: boolean
-  /** Nobody would repeat it. So it is not refused for having waited long. */
-  readonly isPatient?: boolean
-  /** It writes one short row for a user who was attached. So it is taken also while too much is uncommitted. */
-  readonly isTiny?: boolean
+  /** Of a request of the cluster: what overload does to it. */
+  readonly row?: EntityRequestRow
   /** The answer if the rows are larger than an entry may be. Null: the error `internal`. */
   readonly tooLarge: T | null
   rule(entity: Entity, env: Env): T
@@ -101,22 +98,8 @@ export function requestEvaluation(
   const mayBeStale = 'mayBeStale' in ask && ask.mayBeStale === true
   const rule = (entity: Entity, env: Env): EntityResult => entity.ask(ask, env)
   const changes = mayBeStale ? 'nothing' : null
-  const { kind } = ask
-  const isUrgent = kind === 'serial' // leases of logins (edge/logins.ts)
-  const isPatient = kind === 'seen' || kind === 'call-end' // the owner asks these by itself, once
-  const isTiny = kind === 'seen'
-  return {
-    name,
-    kind,
-    sink,
-    changes,
-    mayBeStale,
-    isUrgent,
-    isPatient,
-    isTiny,
-    tooLarge: null,
-    rule,
-  }
+  const row = rowOfRequest(ask)
+  return { name, kind: ask.kind, sink, changes, mayBeStale, row, tooLarge: null, rule }
 }
 
 /** Of a run of publishes: the outcome of each, and the events and outbox messages of all. */

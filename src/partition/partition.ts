@@ -186,12 +186,12 @@ export class Partition {
     }
     const { loads, slice } = this.#memory
     const slot = this.#entities.touch(it.name)
-    const askedAt = it.isPatient === true ? Infinity : now
+    const askedAt = it.row?.neverLate === true ? Infinity : now
     if (slot.entity === null) {
       slot.askedAt = Math.max(slot.askedAt, askedAt)
       slot.waiting.push((lateSince) => this.#evaluate(it, lateSince))
       loads.add(it.kind, (done) => this.#load(slot, done))
-    } else if ((slice.isOver || slot.waiting.length > 0) && it.isUrgent !== true) {
+    } else if ((slice.isOver || slot.waiting.length > 0) && it.row?.urgent !== true) {
       const isFirst = slot.waiting.push(() => this.#evaluate(it, since ?? askedAt)) === 1
       if (isFirst) slice.later(() => runWaiting(slot, this.#release))
     } else {
