@@ -73,10 +73,17 @@ export class KnownMembers {
   }
 }
 
-/** Null unless the topic is a chat or a group. */
-export function knownMembersOf(topic: TopicName, now: number): KnownMembers | null {
+/** Null unless the topic is a chat or a group. `held`: what has waited for the first session while it entered. */
+export function knownMembersOf(
+  topic: TopicName,
+  now: number,
+  held: readonly TopicEvent[],
+): KnownMembers | null {
   const kind = kindOf(topic)
-  return kind === 'p2p' || kind === 'grp' ? new KnownMembers(now) : null
+  if (kind !== 'p2p' && kind !== 'grp') return null
+  const members = new KnownMembers(now)
+  for (const event of held) members.follow(event)
+  return members
 }
 
 /** False if the mark is no news. `read` takes `recv` with it. */

@@ -118,14 +118,13 @@ export class ProxyTopic {
       if (resume < Math.min(seq, attachment.since)) this.#rewind(attachment, resume)
       return // it asked twice without waiting for the answer
     }
-    this.members ??= knownMembersOf(this.name, this.#deps.now())
     const cursor = (this.#cursor ??= seq)
     attachment.past = this.#backlog?.filter(takesOut) ?? []
     const held = attachment.enter(Math.min(resume, seq))
+    this.members ??= knownMembersOf(this.name, this.#deps.now(), held)
     this.#fanOut.pauseOrGoOn([attachment])
     if (attachment.since < seq) this.#deps.behind(this, attachment, null)
     for (const event of held) {
-      this.members?.follow(event) // it may have come before any session was here
       if (event.kind !== 'data' || event.seq === attachment.since + 1)
         this.#fanOut.toSession(attachment, event)
     }
