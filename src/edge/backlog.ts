@@ -1,4 +1,4 @@
-import type { DataEvent, PresEvent, TopicEvent } from '../chat/event.ts'
+import type { DataEvent, EvictEvent, ModesEvent, PresEvent, TopicEvent } from '../chat/event.ts'
 import type { MemberModes } from '../wire/topic-messages.ts'
 import { each, infoKey, passing } from './news-key.ts'
 
@@ -69,6 +69,11 @@ function isMessage(event: Streamed): event is DataEvent | PassedEvent {
 
 export function isNews(event: Streamed): event is PresEvent & { readonly what: 'msg' } {
   return event.kind === 'pres' && event.what === 'msg'
+}
+
+/** Visitors of an open group lose their rights by an eviction alone. */
+export function changesRights(event: Streamed): event is ModesEvent | EvictEvent {
+  return event.kind === 'modes' || event.kind === 'evict'
 }
 
 export function takesOut(event: Streamed): event is TopicEvent {

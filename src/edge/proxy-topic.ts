@@ -8,7 +8,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Term } from '../raft/entry.ts'
 import { AttachedSessions } from './attached-sessions.ts'
 import type { Attachment } from './attachment.ts'
-import { maxBacklog, thinnedOut, takesOut, withoutRightsOf } from './backlog.ts'
+import { changesRights, maxBacklog, thinnedOut, takesOut, withoutRightsOf } from './backlog.ts'
 import type { Streamed } from './backlog.ts'
 import { evictAll, evictUser } from './evictions.ts'
 import { FanOut, newsOf } from './fan-out.ts'
@@ -197,8 +197,8 @@ export class ProxyTopic {
     if (seq > from) {
       sometimes(true, 'topic: a proxy caught up after its owner changed')
       // The pages overtake what waits, and the answer lacks the rights of those who were just entering.
-      for (const event of this.#backlog ?? []) if (event.kind === 'modes') this.#passOn(event)
-      this.#backlog = this.#backlog?.filter(({ kind }) => kind !== 'modes') ?? []
+      for (const event of this.#backlog ?? []) if (changesRights(event)) this.#passOn(event)
+      this.#backlog = this.#backlog?.filter((event) => !changesRights(event)) ?? []
       // Watchers only learn that there is something new, and the last message is enough for that.
       const needsAll = this.#hasReaders() || this.#fanOut.isRinging
       this.#deps.catchUp(this, needsAll ? from + 1 : seq, seq + 1)

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
+import { meTopic, nobodyOf, p2pName } from '../../src/ids/topic-name.ts'
+import { openGroupTopic } from '../../src/session/open-groups.ts'
 import { Scene } from '../conformance/topic.ts'
 import { LateLinks } from './late-links.ts'
 import { OvertakingRun } from './overtaking-run.ts'
@@ -213,5 +214,38 @@ test.for([
     await world.settle()
     expect(keeper.data(chat)).toHaveLength(1)
     expect(guest.data(chat)).toHaveLength(count)
+  },
+)
+
+test.for(['is banned', 'is shut out with all others'])(
+  'a catch-up does not overtake the eviction of a visitor who has just entered, and %s',
+  async (how) => {
+    const { world, links, host, guest } = await chatOfTwo()
+    const open = 'live://1000'
+    const room = openGroupTopic(open)!
+    world.groupOf(room).elect(2)
+    const keeper = new Client(world, 3, host.uid, 'keeps the proxy')
+    await keeper.sub(room, { open })
+    const owner = new Client(world, 2, nobodyOf(room), 'api')
+    await owner.sub(room)
+    links.hold(3, 1)
+    keeper.beside('makes the node report again').send(room, { kind: 'sub', open })
+    guest.send(room, { kind: 'sub', open })
+    world.groupOf(room).elect(1)
+    await world.settle()
+    links.pass(3, 1, 2) // both enter, and the report waits
+    await world.settle(0)
+    expect(world.node(3).hub.isAttached(guest.sid, room)).toBe(true)
+    const ban = { sub: { user: guest.uid, mode: 'N' } }
+    await owner.ask(room, { kind: 'set', sub: { user: host.uid, mode: 'JRWP' } })
+    const closing = { desc: { defacs: { auth: 'N', anon: 'N' } } }
+    await owner.ask(room, { kind: 'set', ...(how === 'is banned' ? ban : closing) })
+    owner.publish(room, 'among us')
+    await world.settle()
+    links.release(3, 1)
+    await world.settle()
+    expect(keeper.data(room)).toHaveLength(1)
+    expect(guest.data(room)).toEqual([])
+    expect(guest.got.filter(({ ctrl }) => ctrl?.code === 205)).toHaveLength(1)
   },
 )
