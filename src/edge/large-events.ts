@@ -16,10 +16,11 @@ const maxOvertaken = 1_024
 /** A note may wait for many sessions, and is weighed once. */
 const noteBytes = new WeakMap<Streamed, number>()
 
-/** About the memory of a large message or note, bytes. 0 for all other events. */
+/** About the memory of a large message, note or invitation to a call, bytes. 0 for all other events. */
 export function largeBytes(event: Streamed): number {
   let bytes = 0
-  if (event.kind === 'data') bytes = event.content.length + (event.head?.length ?? 0)
+  const message = event.kind === 'invite' ? event.message : event.kind === 'data' ? event : null
+  if (message !== null) bytes = message.content.length + (message.head?.length ?? 0)
   else if (event.kind === 'info' && event.payload !== undefined) {
     const { payload } = event
     bytes = noteBytes.get(event) ?? writeKeptNumbers(payload).length + jsonSize(payload).extraBytes
@@ -30,7 +31,7 @@ export function largeBytes(event: Streamed): number {
 
 /**
  * The large events in all backlogs of a node have one bound. Above it only the number of a large message waits, so the message is
- * fetched in its place (P4). A large note is dropped.
+ * fetched in its place (P4). A large note or invitation is dropped.
  */
 export class LargeEvents {
   readonly #memory: MemoryShare

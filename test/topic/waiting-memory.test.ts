@@ -263,6 +263,14 @@ test('a topic keeps the signals of a call although others have filled the backlo
   expect(backlog).toHaveLength(6)
 })
 
+test('invitations to calls count with their messages', () => {
+  const backlogs = new LargeEvents(new MemoryShare(1_000_000, { set() {} }))
+  const backlog: Streamed[] = []
+  const invite = { kind: 'invite', message: { head: null, content: large } } as Streamed
+  for (let i = 0; i < 100; i++) backlogs.add(backlog, backlog, invite)
+  expect(backlog).toHaveLength(10)
+})
+
 test.each([
   ['a mark', { kind: 'info', what: 'recv' }, [3]],
   ['a small message', { kind: 'data', content: '1' }, [3]],
