@@ -45,7 +45,8 @@ export class CallWatch {
   follow(call: CallEvent): void {
     const { seq: known, parties: before } = this.#call
     if (call.seq === known && call.parties.length === before.length) return // told again
-    this.close()
+    if (call.seq === known) this.#stopWaiting() // accepted: an end that was refused is still due
+    else this.close()
     this.#call = call
     const { seq, parties, ringsMs } = call
     if (parties.length === 0) return
@@ -80,13 +81,17 @@ export class CallWatch {
   }
 
   close(): void {
-    this.#ringing?.()
-    this.#early?.()
+    this.#stopWaiting()
     this.#endingAgain?.()
     this.#endingAgain = null
+    this.#call = none
+  }
+
+  #stopWaiting(): void {
+    this.#ringing?.()
+    this.#early?.()
     this.#ringing = null
     this.#early = null
-    this.#call = none
   }
 
   #isParty(sid: SessionId): boolean {

@@ -62,6 +62,15 @@ test.for(['is gone', 'hangs up'])('a call ends whose caller %s', async (how) => 
   expect((await ben.ask(chat, call)).code).toBe(202)
 })
 
+test('also if the call is accepted just after the hang-up was refused', async () => {
+  const { world, ann, ben, whileFull, note, states } = await scene()
+  await ann.ask(chat, call)
+  await whileFull(() => note(ann, 'hang-up'), 0)
+  await note(ben, 'accept')
+  await world.settle(2_000)
+  expect(states()).toEqual(['started', 'accepted', 'disconnected'])
+})
+
 test('a refused hang-up of another session, or of another call, ends nothing', async () => {
   const { world, ann, ben, whileFull, note, states } = await scene()
   const other = ann.beside('other')
