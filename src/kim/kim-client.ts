@@ -29,6 +29,8 @@ const maxContents = 200
 const nextPageMs = 30_000
 /** What a replaced client has to close by itself, ms. */
 const replacedMs = 2_000
+/** How long a session waits for the notice of its own login, ms. Above: that counts as lost. */
+const ownNoticeMs = 4_000
 
 /** Turns the packets of a KIM client into requests of its session, and messages into pushes. */
 export class KimClient implements Translator {
@@ -181,7 +183,7 @@ export class KimClient implements Translator {
 
   /** Gives the status of the answer. */
   async #enter(token: string): Promise<number> {
-    const { tokens, vouching, topics, clock } = this.#deps
+    const { tokens, vouching, clock } = this.#deps
     await this.#client.paysForRequest(token.length)
     const account = await accountIn(token, tokens, new Date(clock.now()))
     if (account === null) return statuses.unauthorized
@@ -200,9 +202,17 @@ export class KimClient implements Translator {
     this.#history = new KimHistory(this.#client, this.#deps, this.#uid, Date.parse(ts))
     this.#groups = new Groups(this.#client, this.#deps, this.#history, this.#uid)
     if (listed >= 300) return loginStatusOf(listed)
-    await topics.ask(this.#uid, { kind: 'replaces', ua: `${replaces}${this.#client.sid}` })
-    this.#isInPlace = true
-    return this.#client.isOpen ? statuses.ok : statuses.failed
+    return (await this.#takePlace()) && this.#client.isOpen ? statuses.ok : statuses.failed
+  }
+
+  /** Tells earlier logins that they are replaced. False: they may not have heard it. */
+  async #takePlace(): Promise<boolean> {
+    const { topics, timers } = this.#deps
+    const done = await topics.ask(this.#uid, { kind: 'replaces', ua: replaces + this.#client.sid })
+    if (this.#isInPlace) return true
+    // The answer may have overtaken the notice of an earlier login, so only the own notice counts.
+    timers.after(ownNoticeMs, () => (this.#isInPlace = true))
+    return done === true
   }
 
   /** Somebody has logged in to the account. Without this notice the client would come back for ever. */
