@@ -80,6 +80,7 @@ async function basic(
     return refusal(isOnItsWay ? 'no-owner' : 'auth-failed')
   }
   const refused = await refuseOldPassword(deps, login, record, refusal('auth-failed'))
+  if (card === null) return refused ?? refusal('no-owner') // the account is on its way
   return refused ?? personBehind(card, record.level, login)
 }
 

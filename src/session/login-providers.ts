@@ -41,7 +41,8 @@ export async function personOf(deps: SessionDeps, proved: ProvedLogin): Promise<
   const uid = await userOf(deps, proved)
   if (typeof uid === 'object') return uid
   const card = await cardSoon(deps, uid)
-  if (card === undefined) return refusal('no-owner')
+  // An account appears after its external id. Only an id that the other system names may be nobody's.
+  if (card === undefined || (card === null && !('uid' in proved))) return refusal('no-owner')
   if (card === null || card.state === 'del') return refusal('user-not-found')
   if (proved.isDisabled && card.state === 'ok') {
     const order: EntityRequest = { kind: 'set-state', state: 'susp', admin: 'login provider' }
@@ -60,8 +61,8 @@ async function userOf(deps: SessionDeps, proved: ProvedLogin): Promise<UserId | 
     if (known !== null) {
       if (isRefusal(known)) return known
       const card = await cardSoon(deps, known.uid)
-      if (card === undefined) return refusal('no-owner')
-      if (card?.state !== 'del') return known.uid
+      if (!card) return refusal('no-owner')
+      if (card.state !== 'del') return known.uid
       // The account was deleted, and its name will be free in a moment.
       await new Promise<void>((resolve) => deps.timers.after(pauseMs, resolve))
       continue

@@ -96,7 +96,8 @@ export class Vouching {
 
   #issue(card: UserCard | null | undefined, login: string): { token: string } | Refusal {
     if (card === undefined) return refusal('no-owner')
-    if (card === null) return refusal('user-not-found')
+    // An account appears after its login name.
+    if (card === null) return refusal(login === '' ? 'user-not-found' : 'no-owner')
     if (login !== '' && hasOtherLogin(card, login)) return refusal('user-not-found')
     const { uid, serial } = card
     // Administrators log in with their password.

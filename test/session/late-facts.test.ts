@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest'
 import { tellDevice } from '../../src/session/devices.ts'
+import { personOf } from '../../src/session/login-providers.ts'
+import type { SessionDeps } from '../../src/session/session-deps.ts'
 import type { Session } from '../../src/session/session.ts'
+import { Vouching } from '../../src/session/vouching.ts'
 import { anna, ben, dora } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
 import { annasWorld, cardIn, nodeOf, passwordIn } from './login-scene.ts'
@@ -111,6 +114,26 @@ test.each(['is on its way', 'does not answer'])(
     expect(await signUpAs('dora:another one')).toMatchObject({ error: 'taken' })
     w.catchUp()
     expect(await nodeOf(w).signUpAs('dora:secret12')).toBe('ok')
+  },
+)
+
+test.each(['password', 'provider', 'voucher'] as const)(
+  'a login by %s is told to try again while its new account is late',
+  async (way) => {
+    const w = await annasWorld()
+    const { session, signUpAs, logIn } = nodeOf(w)
+    const deps = session.deps as unknown as SessionDeps
+    const attempt = {
+      password: () => logIn('dora:secret12'),
+      provider: () => personOf(deps, { isDisabled: false, externalId: 'shop:42', profile: {} }),
+      voucher: () => new Vouching(deps).forLogin('dora', true),
+    }[way]
+    w.late.add(dora)
+    if (way === 'password') await signUpAs('dora:secret12')
+    expect(await attempt()).toMatchObject({ error: 'no-owner' })
+    expect(await attempt()).toMatchObject({ error: 'no-owner' })
+    w.catchUp()
+    expect(await attempt()).not.toHaveProperty('error')
   },
 )
 
