@@ -1,14 +1,11 @@
 import type { EntityResponse, EntityRequest } from '../chat/ask.ts'
 import type { AuthLevel, Command, SessionId } from '../chat/command.ts'
-import type { ErrorCode } from '../errors.ts'
+import { errors, type ErrorCode } from '../errors.ts'
 import type { Revocation } from '../chat/outcome.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { MessageRun, ServerMessage } from './server-message.ts'
 import type { WorkDebts } from './work-debts.ts'
-
-/** How long a node tries to bring about a logout or the return of an invitation, ms. No client waits for them. Above: they are lost. */
-export const maxTryingMs = 120_000
 
 /** A session that has logged in. */
 export interface Principal {
@@ -137,6 +134,11 @@ export class Unanswered {
   constructor(why: ErrorCode) {
     this.why = why
   }
+}
+
+/** True if nobody knows whether the request was carried out. */
+export function mayBeDone(answer: EntityResponse | Unanswered): boolean {
+  return answer instanceof Unanswered && !errors[answer.why].definite
 }
 
 /**

@@ -1,9 +1,10 @@
 import type { EntityResponse } from '../chat/ask.ts'
 import { deviceName } from '../chat/devices.ts'
 import type { Device } from '../chat/devices.ts'
-import { maxTryingMs, Unanswered, type Topics } from '../edge/topics.ts'
+import { Unanswered, type Topics } from '../edge/topics.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Person } from './check-secret.ts'
+import { insist } from './insist.ts'
 import type { Session } from './session.ts'
 
 /** How stock apps name themselves if they do not say on what they run (protocol.md 3). */
@@ -61,8 +62,7 @@ export function tellDevice(session: Session, before = ''): Promise<void> | null 
     const removal = { kind: 'device-remove', id: before } as const
     const isLost = before !== '' && (await topics.order(uid, removal)) instanceof Unanswered
     // The user may log in there again meanwhile.
-    if (isLost && id === '')
-      await topics.ask(uid, { ...removal, upTo: device.at }, clock.monotonic() + maxTryingMs)
+    if (isLost && id === '') await insist(deps, uid, { ...removal, upTo: device.at })
     if (id === '') return
     if (options.takesDevices) await claimDevice(topics, session, device)
     else await takeFromOther(topics, uid, device)

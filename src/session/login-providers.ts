@@ -1,14 +1,16 @@
 import type { EntityRequest } from '../chat/ask.ts'
 import { providedTags } from '../chat/tag-list.ts'
-import { Unanswered } from '../edge/topics.ts'
+import { mayBeDone, Unanswered } from '../edge/topics.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { limits } from '../limits.ts'
 import { cardSoon } from './accounts.ts'
 import type { Person } from './check-secret.ts'
 import { accountOf, beginAccount, holderOf } from './external-ids.ts'
 import type { ExternalId, UserProfile } from './external-ids.ts'
+import { insist } from './insist.ts'
 import { isRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
-import { minted } from './session-deps.ts'
+import { inTime, minted } from './session-deps.ts'
 import type { SessionDeps } from './session-deps.ts'
 import { maxTagLength, minTagLength } from './session-options.ts'
 
@@ -93,6 +95,8 @@ async function linked(
   const profile = { ...proved.profile, tags }
   const { externalId: _, ...account } = accountOf(uid, '', profile, deps.clock.now())
   const begun = await deps.topics.order(uid, { kind: 'account-create', account })
+  const close = () => insist(deps, uid, { kind: 'close', admin: 'login provider' })
+  if (mayBeDone(begun)) void close() // the other system will never hear of it
   if (begun instanceof Unanswered) return refusal(begun.why)
   const why = await proved.link(uid)
   if (why === null) {
@@ -101,6 +105,6 @@ async function linked(
   }
   // Without an answer it may have stored the id all the same, and would name a deleted account for ever.
   if (why.error === 'provider-away') return why
-  await deps.topics.order(uid, { kind: 'close', admin: 'login provider' })
+  await inTime(deps, limits.requestDeadlineMs, close())
   return why
 }

@@ -45,6 +45,7 @@ export interface SessionMetrics extends MemoryMetrics {
   readonly loginUnavailable: Counter
   readonly accounts: Counter
   readonly passwordsRefused: Counter
+  readonly givenUp: Counter
   readonly latency: Histogram
   readonly roundTrip: Histogram
 }
@@ -111,6 +112,7 @@ export function sessionMetrics(from: Metrics): SessionMetrics {
     loginUnavailable: counter('login_unavailable', 'Logins that could not be decided now.'),
     accounts: counter('accounts', 'Accounts created.'),
     passwordsRefused: counter('passwords_refused', 'Password checks refused: too many wait.'),
+    givenUp: counter('given_up', 'Logouts and clean-ups that no owner carried out within 2 min.'),
     latency: from.histogram(
       'session_request_seconds',
       'From a request to its last answer. Typing and receipts are left out.',

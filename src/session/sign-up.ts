@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto'
 import { invitationsName } from '../chat/invitations.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { maxTryingMs, type Topics } from '../edge/topics.ts'
+import { mayBeDone, Unanswered, type Topics } from '../edge/topics.ts'
 import { work } from '../edge/work-debts.ts'
 import { limits } from '../limits.ts'
 import { isLoginRecord, loginKey } from './accounts.ts'
+import { insist, type InsistingDeps } from './insist.ts'
 import { AddressGate } from './address-gate.ts'
 import { policyRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
@@ -115,15 +116,20 @@ export class SignUpPolicy {
   /**
    * Takes the invitation for `uid`, if one is needed. Call the result if no account comes of it. `until`: the deadline, monotonic ms.
    */
-  async take(request: SignUpRequest, uid: UserId, until: number): Promise<Refusal | (() => void)> {
+  async take(
+    request: SignUpRequest,
+    uid: UserId,
+    until: number,
+    deps: InsistingDeps,
+  ): Promise<Refusal | (() => void)> {
     const hash = this.#neededInvitation(request)
     if (hash === null) return () => {}
     const use = { kind: 'invitation-use', hash, uid } as const
-    const isGood = await this.#topics.ask(invitationsName, use, until)
-    if (isGood === undefined) return refusal('no-owner')
-    if (isGood !== true) return badInvitation
-    const giveBack = { kind: 'invitation-return', hash, uid } as const
-    return () => void this.#topics.ask(invitationsName, giveBack, until + maxTryingMs)
+    const giveBack = () => void insist(deps, invitationsName, { ...use, kind: 'invitation-return' })
+    const answer = await this.#topics.order(invitationsName, use, until)
+    if (mayBeDone(answer)) giveBack() // it may be used, and the next attempt has another `uid`
+    if (answer instanceof Unanswered) return refusal('no-owner')
+    return answer === true ? giveBack : badInvitation
   }
 
   /** The hash of the one that was brought. Null: none is needed. */

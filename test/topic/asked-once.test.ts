@@ -7,9 +7,13 @@ import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { limits, MemoryShare } from '../../src/limits.ts'
 import { Partition } from '../../src/partition/partition.ts'
 import { tellDevice } from '../../src/session/devices.ts'
+import { personOf } from '../../src/session/login-providers.ts'
+import { refusal, type Refusal } from '../../src/session/refusal.ts'
 import type { SessionOptions } from '../../src/session/session-options.ts'
 import type { Session } from '../../src/session/session.ts'
 import { invitationHash, SignUpPolicy } from '../../src/session/sign-up.ts'
+import { VirtualEdge } from '../session/virtual-edge.ts'
+import { LateLinks } from './late-links.ts'
 import { account, Client, World } from './world.ts'
 
 // What nobody would ask for a second time, at an owner that refuses all for a while.
@@ -40,7 +44,8 @@ async function scene() {
     settled(by.send(chat, { kind: 'note', what: 'call', seq, event }))
   const order = (entity: string, ask: EntityRequest) => settled(hub.order(entity, ask))
   const states = () => ben.got.flatMap(({ data }) => data?.head.webrtc ?? [])
-  return { world, hub, ann, ben, settled, whileFull, note, order, states }
+  const edge = new VirtualEdge(world, world.node(2))
+  return { world, hub, edge, ann, ben, settled, whileFull, note, order, states }
 }
 
 test('a call that nobody answers ends', async () => {
@@ -96,7 +101,9 @@ test('last seen is stored', async () => {
 /** Ann's phone has logged in. */
 async function withPhone() {
   const it = await scene()
-  const deps = { topics: it.hub, options: { takesDevices: true }, clock: it.world.time }
+  const warnings: object[] = []
+  const logger = { warn: (fields: object) => warnings.push(fields) }
+  const deps = { ...it.edge.deps, options: { takesDevices: true }, logger }
   const session = () => ({ deps, uid: annId, serial: 1, lang: '', platform: 'ios', sid: 'a' })
   const tell = (device: string, before = '') =>
     tellDevice({ ...session(), device } as unknown as Session, before)
@@ -106,7 +113,7 @@ async function withPhone() {
   }
   await it.settled(tell('phone'))
   expect(await devices()).toEqual(['phone'])
-  return { ...it, tell, devices }
+  return { ...it, tell, devices, warnings }
 }
 
 test('a phone that logs out gets no more notices, at the price of a few requests', async () => {
@@ -127,6 +134,34 @@ test('also if its account has no owner for a while', async () => {
   expect(await devices()).toEqual([])
 })
 
+test('also if it is lost with a link, and then refused', async () => {
+  const { world, whileFull, tell, devices } = await withPhone()
+  const links = new LateLinks(world)
+  links.hold(2, 1)
+  void tell('', 'phone')
+  await world.settle(limits.requestDeadlineMs + 500)
+  await whileFull(() => {
+    links.reset(2, 1)
+    links.release(2, 1)
+  })
+  await world.settle(4_000)
+  expect(await devices()).toEqual([])
+})
+
+test('also if it is refused for nearly two minutes', async () => {
+  const { world, whileFull, tell, devices, warnings } = await withPhone()
+  await whileFull(() => tell('', 'phone'), 105_000)
+  await world.settle(10_000)
+  expect([await devices(), warnings]).toEqual([[], []])
+})
+
+test('a logout that is given up is counted, and the log names the account', async () => {
+  const { edge, whileFull, tell, warnings } = await withPhone()
+  await whileFull(() => tell('', 'phone'), 121_000)
+  expect(warnings).toEqual([{ request: 'device-remove', entity: annId, why: 'queue-full' }])
+  expect(edge.counts.get('session_given_up_total')).toBe(1)
+})
+
 test('a late logout does not undo the next login', async () => {
   const { world, whileFull, tell, devices } = await withPhone()
   await whileFull(() => tell('', 'phone'))
@@ -135,8 +170,9 @@ test('a late logout does not undo the next login', async () => {
   expect(await devices()).toEqual(['phone'])
 })
 
-test('an invitation of which no account came is good again', async () => {
-  const { world, hub, settled, whileFull, order } = await scene()
+/** There is an invitation for one account. */
+async function withInvitation() {
+  const { world, hub, edge, order, ...it } = await scene()
   const once = { uses: 1, createdAt: 0, expiresAt: world.time.now() + 60_000, note: '', usedBy: [] }
   const invitation = { hash: invitationHash('code'), ...once }
   await order(invitationsName, { kind: 'invitation-create', invitation })
@@ -144,8 +180,49 @@ test('an invitation of which no account came is good again', async () => {
   const credentials = [{ meth: 'invite', val: 'code' }]
   const request = { address: '', isAnonymous: false, isByRoot: false, credentials }
   const take = (n: number) =>
-    settled(policy.take(request, userIdFromHalves(2, n), world.time.monotonic() + 4_000))
+    it.settled(
+      policy.take(request, userIdFromHalves(2, n), world.time.monotonic() + 4_000, edge.deps),
+    )
+  return { ...it, world, take }
+}
+
+test('an invitation of which no account came is good again', async () => {
+  const { world, whileFull, take } = await withInvitation()
   await whileFull((await take(1)) as () => void)
   await world.settle(4_000)
   expect(await take(2)).toBeTypeOf('function')
 })
+
+test('also if it was taken, and the answer came too late', async () => {
+  const { world, take } = await withInvitation()
+  const raft = world.groupOf(invitationsName)
+  raft.commits = false
+  const first = take(1)
+  await world.settle(limits.requestDeadlineMs)
+  expect(await first).toMatchObject({ error: 'no-owner' })
+  raft.commits = true
+  raft.commit()
+  expect(await take(2)).toBeTypeOf('function')
+  expect(await take(3)).toMatchObject({ error: 'policy' })
+})
+
+test.for(['its provider refuses the link', 'it is made too late'])(
+  'an account that nobody could log in to is deleted, if %s',
+  async (how) => {
+    const { world, edge, whileFull, order } = await scene()
+    const uid = userIdFromHalves(3, 1)
+    const deps = { ...edge.deps, mint: { ...edge.deps.mint, user: () => uid } }
+    let refuse = (): void => {}
+    const link = () => new Promise<Refusal>((answer) => (refuse = () => answer(refusal('denied'))))
+    const raft = world.groupOf(uid)
+    raft.commits = how !== 'it is made too late'
+    const login = personOf(deps, { isDisabled: false, profile: {}, link })
+    await world.settle(limits.requestDeadlineMs + 100)
+    raft.commits = true
+    raft.commit()
+    await whileFull(refuse)
+    await world.settle(4_000)
+    expect(await login).toHaveProperty('error')
+    expect(await order(uid, { kind: 'card' })).toMatchObject({ state: 'del' })
+  },
+)

@@ -5,8 +5,7 @@ import type { NewAccount } from '../../chat/fact.ts'
 import { firstSerial } from '../../chat/user-record.ts'
 import { parseUserId } from '../../ids/user-id.ts'
 import type { UserId } from '../../ids/user-id.ts'
-import { Unanswered } from '../../edge/topics.ts'
-import { errors } from '../../errors.ts'
+import { mayBeDone, Unanswered } from '../../edge/topics.ts'
 import { administerAccount } from '../account-of-another.ts'
 import {
   admission,
@@ -206,14 +205,14 @@ async function make(
   const held = await deps.codes?.refuseTaken(account.addresses ?? [], (before ?? account).uid)
   if (held) return held
   if (before !== null) return before
-  const giveBack = await deps.signUp.take(request, account.uid, until)
+  const giveBack = await deps.signUp.take(request, account.uid, until, deps)
   if (typeof giveBack === 'object') return giveBack
   const answer =
     account.login === undefined
       ? await deps.topics.order(account.uid, { kind: 'account-create', account }, until)
       : await claimLogin(session, account, account.login, password, until)
   // Where nobody knows whether there is an account now, the invitation stays used.
-  if (answer !== 'ok' && !isDoubtful(answer)) giveBack()
+  if (answer !== 'ok' && !mayBeDone(answer)) giveBack()
   if (answer instanceof Unanswered) return refusal(answer.why)
   if (answer !== 'ok') return (await madeBefore(session, account, password, until)) ?? taken
   deps.metrics.accounts.add()
@@ -257,10 +256,6 @@ function sendCodes({ deps, lang }: Session, uid: UserId, addresses: readonly Pro
   work().catch((error: unknown) => {
     deps.logger.error({ error: String(error) }, 'codes for a new account could not be sent')
   })
-}
-
-function isDoubtful(answer: EntityResponse | Unanswered): boolean {
-  return answer instanceof Unanswered && !errors[answer.why].definite
 }
 
 /** Whoever never proved the address that is required here does not keep a login name for ever. */

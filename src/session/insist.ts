@@ -1,0 +1,34 @@
+import type { EntityRequest } from '../chat/ask.ts'
+import { Unanswered } from '../edge/topics.ts'
+import type { SessionDeps } from './session-deps.ts'
+
+/** How long a node insists on a request, ms. Above: it gives up, and says so in its log. */
+const maxInsistingMs = 120_000
+/** Each pause between two attempts is twice as long as the one before, from the first to the longest, ms. */
+const firstPauseMs = 250
+const maxPauseMs = 8_000
+
+export type InsistingDeps = Pick<SessionDeps, 'topics' | 'clock' | 'timers' | 'logger' | 'metrics'>
+
+/**
+ * Repeats a request until it is answered, because no client would ask for it a second time.
+ * It must do no harm if it is carried out twice, or late.
+ */
+export async function insist(
+  { topics, clock, timers, logger, metrics }: InsistingDeps,
+  entity: string,
+  request: EntityRequest,
+): Promise<void> {
+  const until = clock.monotonic() + maxInsistingMs
+  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, maxPauseMs)) {
+    const answer = await topics.order(entity, request, until)
+    if (!(answer instanceof Unanswered)) return
+    const { why } = answer
+    if (why === 'internal' || clock.monotonic() + pauseMs >= until) {
+      metrics.givenUp.add()
+      const says = 'gave up a logout, the return of an invitation, or the end of an unused account'
+      return logger.warn({ request: request.kind, entity, why }, says)
+    }
+    await new Promise<void>((resolve) => timers.after(pauseMs, resolve))
+  }
+}
