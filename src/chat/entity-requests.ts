@@ -26,7 +26,7 @@ export interface EntityRequestRow {
   readonly neverLate?: true
   /** It writes one short row for a user who was attached. So it is taken also while too much is uncommitted. */
   readonly tiny?: true
-  /** Logins or push need it, or no client would ask for it a second time. So an edge that is refused for overload asks again. */
+  /** Logins and push need it. So an edge that is refused for overload asks again. */
   readonly retried?: true
 }
 
@@ -66,7 +66,7 @@ const entityRequests = {
   'invitation-revoke': { of: ['invitations'], repeat: 'again' },
   'invitation-check': { of: ['invitations'], repeat: 'again' },
   'invitation-use': { of: ['invitations'], repeat: 'again' },
-  'invitation-return': { of: ['invitations'], repeat: 'again', retried: true },
+  'invitation-return': { of: ['invitations'], repeat: 'again' },
   'app-key-create': { of: ['apps'], repeat: 'again', grows: true },
   'app-key-list': { of: ['apps'], repeat: 'again' },
   'app-key-revoke': { of: ['apps'], repeat: 'again' },
@@ -79,7 +79,7 @@ const entityRequests = {
   topic: { of: ['conversation'], repeat: 'again' },
   sessions: { of: ['conversation'], repeat: 'again' },
   'device-add': { of: ['user'], repeat: 'again' },
-  'device-remove': { of: ['user'], repeat: 'again', retried: true },
+  'device-remove': { of: ['user'], repeat: 'again' },
   notice: { of: ['user'], repeat: 'again' },
   'notice-readers': { of: ['conversation'], repeat: 'again' },
   shown: { of: ['conversation'], repeat: 'again' },
