@@ -77,7 +77,9 @@ export class PublishWindow {
     const queuedMs = ms - this.#quickestMs
     if (queuedMs < quickMs) this.#size++
     else if (queuedMs < slowMs) this.#size += 1 / this.#size
-    else this.#size = Math.max(1, this.#size - 1 / 2)
+    else if (this.#size > 1) this.#size = Math.max(1, this.#size - 1 / 2)
+    // It cannot send less. So the owner itself has become slower, and the quickest answer is out of date.
+    else this.#quickestMs = Math.min(ms, maxQuickestMs)
   }
 
   shrink(): void {

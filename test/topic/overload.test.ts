@@ -211,6 +211,20 @@ describe('after the owner has refused one publish of a burst', () => {
     expect(stored).toBe(16)
   })
 
+  test('nor do they if commits were quick when the window began', async () => {
+    const { world, partition, burst, codes, finish } = await refused()
+    burst('quick')
+    await finish()
+    let ids: string[] = []
+    for (let round = 0; round < 10; round++) {
+      partition.commits = false
+      ids = burst('x', 'y', 'z')
+      await world.settle(1_200)
+      await finish()
+    }
+    expect(codes(ids)).toEqual([202, 202, 202])
+  })
+
   test('all have their answers by the deadline if the owner stays silent', async () => {
     const { world, burst, codes } = await refused()
     const ids = burst('c', 'd')
