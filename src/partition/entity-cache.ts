@@ -1,5 +1,4 @@
 import type { Entity } from '../chat/entity.ts'
-import { limits } from '../limits.ts'
 import type { Index } from '../raft/entry.ts'
 import type { EntityMemory } from './entity-memory.ts'
 import { entityKey } from './rows.ts'
@@ -87,14 +86,15 @@ export class EntityCache {
   /**
    * It is the turn of the slot to be read. Returns false if there is no need. If all its tasks have waited too long, they are told
    * so. Otherwise a disk that has fallen behind would read only for requests that were given up.
+   * `oldest`: a task that began to wait before it is too late, monotonic ms.
    */
-  beginsRead(slot: Slot, now: number): boolean {
+  beginsRead(slot: Slot, oldest: number): boolean {
     if (slot.isRead || slot.cache !== this) return false
     slot.isRead = true
-    if (now - slot.askedAt <= limits.maxWaitAtOwnerMs) return true
+    if (slot.askedAt >= oldest) return true
     this.#slots.delete(slot.name)
     this.#memory.remove(slot)
-    for (const task of slot.waiting.splice(0)) task(slot.askedAt)
+    for (const task of slot.waiting.splice(0)) task(-Infinity)
     return false
   }
 

@@ -1,5 +1,5 @@
 import { sometimes } from '../assert.ts'
-import { FairQueue, MemoryShare, TimeSlice } from '../limits.ts'
+import { FairQueue, limits, MemoryShare, TimeSlice } from '../limits.ts'
 import type { Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import { BatchTimer } from './batch-timer.ts'
 import type { Slot } from './entity-cache.ts'
@@ -11,6 +11,7 @@ export interface PartitionMemory {
   readonly uncommitted: MemoryShare
   /** Entities whose rows are read, by the kind of request that needs them, and what partitions read for themselves. */
   readonly loads: FairQueue<string>
+  readonly readTime: ReadTime
   /** For evaluations and releases. */
   readonly slice: TimeSlice
   readonly batches: BatchTimer
@@ -24,6 +25,27 @@ export interface PartitionMemory {
  * loses its term.
  */
 export const maxLoads = 128
+
+/** How long a request may wait for its turn and for its rows together, ms. It needs the rest of its deadline for the commit and the ways. */
+const maxWaitAndReadMs = limits.requestDeadlineMs - 750
+/** However slow the disk is, a request may wait so long for its turn, ms. */
+const leastWaitMs = 500
+/** The weight of one read in the mean. A single large entity changes it little. */
+const readWeight = 1 / 32
+
+/** How long the store of a node takes to read an entity. */
+export class ReadTime {
+  #meanMs = 0
+
+  /** Whoever has waited longer for a turn would be answered too late, ms. While more come than are read, each waits about that long. */
+  get maxWaitMs(): number {
+    return Math.min(limits.maxWaitAtOwnerMs, Math.max(leastWaitMs, maxWaitAndReadMs - this.#meanMs))
+  }
+
+  add(ms: number): void {
+    this.#meanMs += (ms - this.#meanMs) * readWeight
+  }
+}
 
 export interface PartitionMemoryBounds {
   readonly entityBytes: number
@@ -51,6 +73,7 @@ export function partitionMemory(
   return {
     countFacts: (more) => outboxes.set((facts += more)),
     loads: new FairQueue(maxLoads, waiting),
+    readTime: new ReadTime(),
     slice: new TimeSlice(time),
     batches: new BatchTimer(time.timers),
     entities: new EntityMemory(bounds.entityBytes, metrics),

@@ -20,7 +20,7 @@ const cure =
 
 /** Opens the entities of one partition. One whose rows cannot be parsed harms no other. */
 export class EntityOpener {
-  readonly #deps: Pick<PartitionDeps, 'id' | 'clock' | 'timers' | 'logger'>
+  readonly #deps: Pick<PartitionDeps, 'id' | 'clock' | 'timers' | 'logger' | 'memory'>
   readonly #rows: PartitionRows
   readonly #meters: PartitionMeters
 
@@ -30,14 +30,21 @@ export class EntityOpener {
     this.#meters = meters
   }
 
+  /** A request that began to wait for its rows before this would be answered too late, monotonic ms. */
+  get oldestInTime(): number {
+    return this.#deps.clock.monotonic() - this.#deps.memory.readTime.maxWaitMs
+  }
+
   /**
    * `read` is called when the store has answered. Null: nobody wants the entity any more. Rejected only if the node must
    * end: with NewerFormat, or because the store has failed.
    */
   async open(slot: Slot, read: () => void, isWanted: () => boolean): Promise<Entity | null> {
-    const { id, timers, logger } = this.#deps
+    const { id, clock, timers, logger, memory } = this.#deps
+    const began = clock.monotonic()
     try {
       const rows = await this.#read(slot).finally(read)
+      memory.readTime.add(clock.monotonic() - began)
       return isWanted() ? await entityFrom(slot.name, rows, timers) : null
     } catch (error) {
       if (error instanceof StoreBroken) throw error

@@ -320,7 +320,7 @@ export class Partition {
 
   /** The store has all its rows: it was not dropped before that, and no term begins before that. */
   #load(slot: Slot, done: () => void): void {
-    if (!this.#entities.beginsRead(slot, this.#clock.monotonic())) return done()
+    if (!this.#entities.beginsRead(slot, this.#opener.oldestInTime)) return done()
     const isWanted = (): boolean => slot.cache === this.#entities
     this.#opener.open(slot, done, isWanted).then(
       (entity) => {

@@ -67,3 +67,28 @@ test.for<[string, EntityRequest]>([
   it.time.advance(1)
   expect(refused).toEqual([])
 })
+
+test.for([1_500, 3_000])(
+  'a rush of new groups is served in time by a disk that needs %i ms for each read',
+  async (readMs) => {
+    const it = await withGroup()
+    vi.spyOn(it.partition.rows, 'readEntity').mockImplementation(
+      () => new Promise((read) => it.time.after(readMs, () => read([]))),
+    )
+    const [stepMs, steps, settled, perStep] = [500, 30, 18, 64]
+    const inTime: string[] = []
+    for (let step = 0; step < steps; step++) {
+      for (let n = 0; n < perStep; n++)
+        it.ask(`${step}`, { kind: 'sub', create: 'grp' }, grpTopic(7 + step, n + 1))
+      it.time.advance(stepMs)
+      await it.run()
+      await it.commit()
+      const isInTime = (answer: string) =>
+        (step + 1 - Number.parseInt(answer)) * stepMs < limits.requestDeadlineMs
+      const answers = it.sent.splice(0)
+      if (step >= settled) inTime.push(...answers.filter(isInTime))
+    }
+    const canRead = (maxLoads * (steps - settled) * stepMs) / readMs
+    expect(inTime.filter((answer) => answer.endsWith('200')).length).toBeGreaterThan(0.9 * canRead)
+  },
+)
