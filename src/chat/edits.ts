@@ -3,12 +3,15 @@ import { mayHaveKey } from './head-keys.ts'
 import { pageMessages } from './message-pages.ts'
 import type { Write } from './outcome.ts'
 import { fromJsonRow, jsonRow, numberFromKey, numberKey } from './row-bytes.ts'
-import { isIn, joinSpans, nextEndingAbove, withoutSpans } from './seq-ranges.ts'
+import { countIds, isIn, joinSpans, nextEndingAbove, withoutSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 
 /** Spans of edits that go with one deletion. Each costs the owner time in one step, and every member a part of the notice. */
 export const maxEditSpans = 8_192
+
+/** Edits of a topic. Above: refused. One deletion may have to look at all of them in one step. */
+export const maxEdits = 1_000_000
 
 /**
  * For so many messages one deletion finds out whether they edit one that goes. Those that edit a message which it names are
@@ -48,6 +51,8 @@ export class Edits {
   #pages: Map<number, number[]> | null = null
   #dirty: Set<number> | null = null
   #count = 0
+  /** The last answer of `outliving`, kept up to date. Null until somebody asks. */
+  #outliving: { readonly from: number; spans: Span[] } | null = null
 
   constructor(rows: readonly Row[]) {
     this.read(rows)
@@ -64,6 +69,10 @@ export class Edits {
     }
   }
 
+  get count(): number {
+    return this.#count
+  }
+
   /** Approximate bytes in memory. */
   get weight(): number {
     return this.#count * 16 + (this.#pages?.size ?? 0) * 100
@@ -75,6 +84,23 @@ export class Edits {
     if (edited === null || edited < 1 || edited >= seq) return
     const page = pageOf(seq)
     this.#write(page, [...(this.#pages?.get(page) ?? []), seq, edited])
+    this.#noteOutliving(seq, edited)
+  }
+
+  /** The edits from message `from` on that lead to an earlier one. They stay when the messages around them expire. */
+  outliving(from: number): readonly Span[] {
+    if (this.#outliving?.from === from) return this.#outliving.spans
+    this.#outliving = { from, spans: [] }
+    for (const pairs of this.#pages?.values() ?? []) {
+      for (let at = 0; at < pairs.length; at += 2) this.#noteOutliving(pairs[at]!, pairs[at + 1]!)
+    }
+    return this.#outliving.spans
+  }
+
+  #noteOutliving(seq: number, edited: number): void {
+    if (this.#outliving === null) return
+    const { from, spans } = this.#outliving
+    if (seq >= from && (edited < from || isIn(spans, edited))) append(spans, seq)
   }
 
   /**
@@ -101,11 +127,15 @@ export class Edits {
         if (seq < low) continue
         const stays =
           edited < low ? !hidden.some((list) => isIn(list, edited)) : isIn(staying, edited)
-        if (stays) staying.push([seq, seq + 1])
+        if (stays) append(staying, seq)
       }
       if (pairs[0]! >= high) break
     }
-    return this.withEdits(withoutSpans([[low, high]], staying), hidden)
+    const going = withoutSpans([[low, high]], staying)
+    if (going.length <= maxEditSpans) return this.withEdits(going, hidden)
+    // Publishes cannot make so many (piles.ts), but deletions between the edits can. Those need not be said again.
+    const isThere = (span: Span) => hidden.every((list) => withoutSpans([span], list).length > 0)
+    return this.withEdits(going.filter(isThere), hidden)
   }
 
   /** `spans` without those messages that edit others of them. It looks at every page of `spans`, so they must be short. */
@@ -123,6 +153,9 @@ export class Edits {
   /** The rows of the messages in `spans`, a few thousand at most, are removed. */
   forget(spans: readonly Span[]): void {
     if (this.#pages === null) return
+    const known = this.#outliving
+    if (known !== null && countIds(withoutSpans(spans, known.spans)) < countIds(spans))
+      known.spans = withoutSpans(known.spans, spans)
     for (const [page, pairs] of this.#pagesIn(spans)) {
       const kept = pairs.filter((_, at) => !isIn(spans, pairs[at - (at % 2)]!))
       if (kept.length < pairs.length) this.#write(page, kept)
@@ -190,6 +223,13 @@ export class Edits {
 
 function pageOf(seq: number): number {
   return Math.floor(seq / pageMessages)
+}
+
+/** `seq` lies behind all of `spans`. */
+function append(spans: Span[], seq: number): void {
+  const last = spans.at(-1)
+  if (last?.[1] === seq) spans[spans.length - 1] = [last[0], seq + 1]
+  else spans.push([seq, seq + 1])
 }
 
 /** Whether `seq` is between the first and the last of ascending `seqs`. */

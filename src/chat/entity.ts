@@ -82,8 +82,8 @@ export interface ChatLimits {
   readonly callTimeoutS: number
   /** With what people may react to messages, unless a topic says otherwise. Empty: with nothing. */
   readonly reactions: readonly string[]
-  /** The memory of one topic's reactions, bytes. Above: they can only be taken back. Missing: any. */
-  readonly maxReactionBytes?: number
+  /** The memory of one topic's reactions, edits and attachments, bytes. Above: further ones are refused. Missing: any. */
+  readonly maxBytesAboutMessages?: number
 }
 
 /**

@@ -12,6 +12,7 @@ import { visitorOf } from './open-group.ts'
 import { introduce } from './large-group.ts'
 import { isUsedUp, maxSeq } from './last-seq.ts'
 import type { Outcome } from './outcome.ts'
+import { refuseToPile, refuseToPileEdit } from './piles.ts'
 import type { Verdict } from './producer-window.ts'
 import { maxProducerLength } from './producers.ts'
 import { draft, malformedReply, policy, replies } from './replies.ts'
@@ -146,20 +147,24 @@ function refuseMessage(
     return draft(policy(`a topic takes ${maxSeq} messages in its life; go on in a new group`))
   }
   const refusal = isCall ? refuseCall(s, env) : refuseImport(s, command, env.now)
-  return refusal === null ? refuseEdit(s, command, env.now) : draft(refusal)
+  if (refusal !== null) return draft(refusal)
+  const full = command.files === undefined ? null : refuseToPile(s, env.limits)
+  return full === null ? refuseEdit(s, command, env) : draft(full)
 }
 
 /**
  * Apps show an edit only if it has the author of its message. Readers of a channel are told no authors, so there the owner
  * of the topic must look that up.
  */
-function refuseEdit(s: TopicState, { head, found }: PubCommand, now: number): Outcome | null {
+function refuseEdit(s: TopicState, { head, found }: PubCommand, env: Env): Outcome | null {
   const edited = editedBy(head)
   if (edited === 0) return null
   if (edited === null) return draft(unreadableEdit)
-  if (s.goneFor('', edited, edited + 1, now).length > 0) {
+  if (s.goneFor('', edited, edited + 1, env.now).length > 0) {
     return draft(policy(`message ${edited} is gone, and cannot be edited; leave head.replace out`))
   }
+  const full = refuseToPileEdit(s, edited, env.limits)
+  if (full !== null) return draft(full)
   if (!s.description.channel) return null
   if (found === undefined)
     return { ...draft(), lookUp: { authorOf: [[edited, edited + 1]], ageOf: null } }

@@ -42,6 +42,11 @@ export class RareTables {
     return this.#all.reduce((sum, { weight }) => sum + weight, 1_300)
   }
 
+  /** The part of that which grows with the messages of the topic. */
+  get bytesAboutMessages(): number {
+    return this.reactions.weight + this.edits.weight + this.attachments.weight
+  }
+
   /** The rows of the messages in `spans` are removed, and what was known about them goes along. */
   forget(spans: readonly Span[]): void {
     this.reactions.forget(spans)

@@ -3,6 +3,7 @@ import { J, P, R } from './access-mode.ts'
 import type { GetQuery, Json, SetCommand } from './command.ts'
 import { clearMark } from './json-merge.ts'
 import type { Member } from './member.ts'
+import { refuseToPile } from './piles.ts'
 import { malformedReply, nothing, ok, policy, replies } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 import {
@@ -45,9 +46,8 @@ export function setReaction(
     const texts = allowed.filter((one) => typeof one === 'string') // admins may write anything
     return malformedReply(`react.val is one of ${texts.join(' ')}, or ${clearMark} to take it back`)
   }
-  if (!isGone && s.rare.reactions.weight >= (env.limits.maxReactionBytes ?? Infinity)) {
-    return policy('this topic has as many reactions as its server has memory for')
-  }
+  const refusal = isGone ? null : refuseToPile(s, env.limits)
+  if (refusal !== null) return refusal
   if (!s.rare.reactions.set(seq, actor.uid, isGone ? null : val, s.times.gaps)) {
     return policy(`a message has at most ${maxReactions} reactions`)
   }

@@ -86,6 +86,11 @@ export class TimeMarks {
     return this.#choice?.by ?? 0
   }
 
+  /** The next expiry begins with this message. 0: members have chosen no time. */
+  get expiresFrom(): number {
+    return this.#choice?.gone ?? 0
+  }
+
   /** Which messages go, for apps: those from `from` on, and what was written before `since`, ms, as if it were written then. */
   get concerned(): { readonly from: number; readonly since: number } | null {
     return this.#choice === null ? null : { from: this.#choice.from, since: this.#choice.since }

@@ -95,7 +95,7 @@ export function chatLimits({ options }: NodeConfig, entityBytes: number): ChatLi
     keepMessages: options['keep-messages-per-topic'],
     keepMessagesS: options['keep-messages-s'],
     reactions: options['allowed-reactions'],
-    maxReactionBytes: entityBytes,
+    maxBytesAboutMessages: entityBytes,
     callTimeoutS: options['ice-servers'].length === 0 ? 0 : options['call-timeout-s'],
   }
 }

@@ -251,7 +251,7 @@ test('that a reaction was taken back is forgotten with its message', () => {
 
 test('P10: when the reactions of a topic take too much memory, they can only be taken back', () => {
   const w = reacted(3)
-  w.limits = { ...limits, maxReactionBytes: 550 }
+  w.limits = { ...limits, maxBytesAboutMessages: 550 }
   const set = (uid: UserId, seq: number, val: string) =>
     codes(w.run(uid, team, { kind: 'set', react: { seq, val } }))
   expect(set(anna, 1, '👍')).toEqual([200])

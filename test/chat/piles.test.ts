@@ -1,0 +1,102 @@
+import { expect, test } from 'vitest'
+import { maxSpansOfMembers } from '../../src/chat/deletion-log.ts'
+import { Edits, maxEditSpans, maxEdits } from '../../src/chat/edits.ts'
+import type { Row } from '../../src/chat/entity.ts'
+import { pageMessages } from '../../src/chat/message-pages.ts'
+import { jsonRow, numberKey } from '../../src/chat/row-bytes.ts'
+import type { Span } from '../../src/chat/seq-ranges.ts'
+import { tables } from '../../src/chat/tables.ts'
+import { encodeHead, selfKeys } from '../../src/chat/topic-rows.ts'
+import { group, head, keep, publish } from './retained.ts'
+import { file } from './uploads.ts'
+import { anna, codes, limits, pub, team } from './world.ts'
+import type { World } from './world.ts'
+
+const replacing = (seq: number): string => `{"replace":":${seq}"}`
+const send = (w: World, more: object = {}) => codes(w.run(anna, team, pub('text', more)))[0]
+const edit = (w: World, seq: number) => send(w, { head: replacing(seq) })
+const erase = (w: World, low: number) =>
+  w.run(anna, team, { kind: 'del', what: 'msg', delseq: [{ low }], hard: true })
+
+/** The group has come to message `seq`, and has got these rows on the way. */
+function age(w: World, seq: number, more: readonly Row[], deletions = 0): void {
+  const value = encodeHead({ ...head(w), seq, deletions })
+  for (const row of [{ table: tables.self, key: selfKeys.head, value }, ...more])
+    w.rows.get(team)!.set(`${row.table}:${Buffer.from(row.key).toString('hex')}`, row)
+  w.shadowed = false
+  w.open(team)
+}
+
+/** Pages from the second on, in which every `step`th message edits message 1. */
+function editsOfFirst(count: number, step: number): { seq: number; rows: Row[] } {
+  const length = pageMessages / step
+  const value = jsonRow(Array.from({ length }, (_, n) => [n * step, 1]))
+  const rows = Array.from({ length: count / length }, (_, page) => {
+    return { table: tables.edit, key: numberKey(page + 1), value }
+  })
+  return { seq: (rows.length + 1) * pageMessages - 1, rows }
+}
+
+test('P10: edits that stay cannot cut what expires into more ranges than a deletion may have', () => {
+  const w = group(2)
+  w.run(anna, team, keep(60))
+  publish(w, 1)
+  const { seq, rows } = editsOfFirst(maxEditSpans, 2)
+  age(w, seq, rows)
+  expect([edit(w, 2), edit(w, pageMessages)], 'nor by way of such an edit').toEqual([422, 422])
+  expect([edit(w, 3), send(w)], 'these go when their time is over').toEqual([202, 202])
+  erase(w, pageMessages)
+  expect([edit(w, 2), send(w), edit(w, 2)]).toEqual([202, 202, 422])
+  w.now += 60_000
+  expect([send(w), edit(w, 2)]).toEqual([202, 202])
+})
+
+test('edits that stay count once if they follow each other', () => {
+  const w = group(1)
+  w.run(anna, team, keep(60))
+  const { seq, rows } = editsOfFirst(maxEditSpans, 1)
+  age(w, seq, rows)
+  expect(edit(w, 1)).toBe(202)
+})
+
+test('deletions between edits that stay are not repeated when the time is over', () => {
+  const { seq, rows } = editsOfFirst(2 * maxEditSpans, 2)
+  const between = Array.from({ length: 2 * maxEditSpans }, (_, n): Span => {
+    return [pageMessages + 2 * n + 1, pageMessages + 2 * n + 2]
+  })
+  const spans = new Edits(rows).expiring([2, seq + 2], [between])
+  expect([spans.length, spans[0], spans.at(-1)]).toEqual([2, [2, pageMessages], [seq, seq + 2]])
+})
+
+test('P10: edits in a topic whose messages expire do not add deleted ranges without end', () => {
+  const w = group(1)
+  const spans = Array.from({ length: maxSpansOfMembers }, (_, n): Span => [2 * n + 9, 2 * n + 10])
+  const row = { table: tables.deletion, key: numberKey(1), value: jsonRow({ uid: '', spans }) }
+  age(w, 1e6, [row], 1)
+  expect(edit(w, 1)).toBe(202)
+  w.run(anna, team, keep(60))
+  expect([send(w), edit(w, head(w).seq)]).toEqual([202, 422])
+}, 30_000)
+
+test('P10: a topic has a bounded number of edits, and a deletion makes room', () => {
+  const w = group(2)
+  const { seq, rows } = editsOfFirst(maxEdits, 1)
+  age(w, seq, rows)
+  expect([edit(w, 2), send(w)]).toEqual([422, 202])
+  erase(w, seq)
+  expect([edit(w, 2), edit(w, 2)]).toEqual([202, 422])
+}, 30_000)
+
+test.each([
+  ['files', { files: [file(1)] }],
+  ['edits', { head: replacing(1) }],
+])('P10: %s share the memory of a topic with the others; plain messages go on', (_, more) => {
+  const w = group(1)
+  w.limits = { ...limits, maxBytesAboutMessages: 100 }
+  expect(send(w, more)).toBe(202)
+  const [reaction] = codes(w.run(anna, team, { kind: 'set', react: { seq: 1, val: '👍' } }))
+  expect([reaction, edit(w, 1), send(w, { files: [file(2)] })]).toEqual([422, 422, 422])
+  expect(send(w)).toBe(202)
+  erase(w, 2)
+  expect(send(w, more)).toBe(202)
+})
