@@ -2,11 +2,13 @@ import { expect, test } from 'vitest'
 import { maxSpansOfMembers } from '../../src/chat/deletion-log.ts'
 import { Edits, maxEditSpans, maxEdits } from '../../src/chat/edits.ts'
 import type { Row } from '../../src/chat/entity.ts'
+import { expiredIn } from '../../src/chat/expiry.ts'
 import { pageMessages } from '../../src/chat/message-pages.ts'
 import { jsonRow, numberKey } from '../../src/chat/row-bytes.ts'
 import type { Span } from '../../src/chat/seq-ranges.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { encodeHead, selfKeys } from '../../src/chat/topic-rows.ts'
+import { TopicState } from '../../src/chat/topic-state.ts'
 import { group, head, keep, publish } from './retained.ts'
 import { file } from './uploads.ts'
 import { anna, codes, limits, pub, team } from './world.ts'
@@ -99,4 +101,16 @@ test.each([
   expect(send(w)).toBe(202)
   erase(w, 2)
   expect(send(w, more)).toBe(202)
+})
+
+test('what has expired is worked out once, however many refused edits ask for it', () => {
+  const w = group()
+  w.run(anna, team, keep(60))
+  publish(w, 1)
+  w.now += 30_000
+  edit(w, 1)
+  w.now += 30_000
+  const s = new TopicState(team, [...w.rows.get(team)!.values()])
+  expect(expiredIn(s, w.now)).toEqual([[1, 3]])
+  expect(expiredIn(s, w.now + 1)).toBe(expiredIn(s, w.now))
 })
