@@ -53,6 +53,8 @@ export class Edits {
   #count = 0
   /** The last answer of `outliving`, kept up to date. Null until somebody asks. */
   #outliving: { readonly from: number; spans: Span[] } | null = null
+  /** The last answer of `expired`. Null when an edit has come or gone since. */
+  #expired: { readonly asked: string; readonly spans: readonly Span[] } | null = null
 
   constructor(rows: readonly Row[]) {
     this.read(rows)
@@ -87,11 +89,15 @@ export class Edits {
     this.#noteOutliving(seq, edited)
   }
 
-  /** The edits from message `from` on that lead to an earlier one. They stay when the messages around them expire. */
+  /**
+   * The edits from message `from` on that lead to an earlier one. They stay when the messages around them expire. One that has
+   * lost an edit on that way to a trim may still be among them.
+   */
   outliving(from: number): readonly Span[] {
     if (this.#outliving?.from === from) return this.#outliving.spans
     this.#outliving = { from, spans: [] }
     for (const pairs of this.#pages?.values() ?? []) {
+      if (pairs[pairs.length - 2]! < from) continue
       for (let at = 0; at < pairs.length; at += 2) this.#noteOutliving(pairs[at]!, pairs[at + 1]!)
     }
     return this.#outliving.spans
@@ -136,6 +142,17 @@ export class Edits {
     // Publishes cannot make so many (piles.ts), but deletions between the edits can. Those need not be said again.
     const isThere = (span: Span) => hidden.every((list) => withoutSpans([span], list).length > 0)
     return this.withEdits(going.filter(isThere), hidden)
+  }
+
+  /**
+   * As `expiring`, which looks at all edits: a run of refused publishes would do that hundreds of times in one step.
+   * `clear`: the last delete transaction in `hidden`.
+   */
+  expired(span: Span, hidden: readonly (readonly Span[])[], clear: number): readonly Span[] {
+    const asked = [...span, clear].join()
+    if (this.#expired?.asked !== asked)
+      this.#expired = { asked, spans: this.expiring(span, hidden) }
+    return this.#expired.spans
   }
 
   /** `spans` without those messages that edit others of them. It looks at every page of `spans`, so they must be short. */
@@ -215,6 +232,7 @@ export class Edits {
 
   #put(page: number, pairs: number[]): void {
     this.#pages ??= new Map()
+    this.#expired = null
     this.#count += (pairs.length - (this.#pages.get(page)?.length ?? 0)) / 2
     if (pairs.length === 0) this.#pages.delete(page)
     else this.#pages.set(page, pairs.slice()) // without the room that an array keeps for growing

@@ -36,12 +36,11 @@ export function refuseToPileEdit(
   const { edits } = s.rare
   if (edits.count >= maxEdits) return tooManyEdits
   const { concerned, expiresFrom } = s.times
-  if (concerned !== null) {
-    if (s.deletions.spans >= maxSpansOfMembers) return tooManyRanges
-    const outliving = edits.outliving(concerned.from)
-    const cuts = outliving.length - firstEndingAbove(outliving, expiresFrom)
-    const isOneMore = edited < concerned.from || isIn(outliving, edited)
-    if (isOneMore && cuts >= maxEditSpans) return tooManyOutliving
-  }
+  if (concerned !== null && s.deletions.spans >= maxSpansOfMembers) return tooManyRanges
+  // This is asked without aux.keep, too. Otherwise `edits` would go on collecting them for one that has ended.
+  const from = concerned?.from ?? Infinity
+  const outliving = edits.outliving(from)
+  const cuts = outliving.length - firstEndingAbove(outliving, expiresFrom)
+  if (cuts >= maxEditSpans && (edited < from || isIn(outliving, edited))) return tooManyOutliving
   return refuseToPile(s, limits)
 }

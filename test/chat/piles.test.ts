@@ -1,10 +1,13 @@
+import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { maxSpansOfMembers } from '../../src/chat/deletion-log.ts'
 import { Edits, maxEditSpans, maxEdits } from '../../src/chat/edits.ts'
 import type { Row } from '../../src/chat/entity.ts'
 import { expiredIn } from '../../src/chat/expiry.ts'
 import { pageMessages } from '../../src/chat/message-pages.ts'
+import { refuseToPileEdit } from '../../src/chat/piles.ts'
 import { jsonRow, numberKey } from '../../src/chat/row-bytes.ts'
+import { isIn, joinSpans, withoutSpans } from '../../src/chat/seq-ranges.ts'
 import type { Span } from '../../src/chat/seq-ranges.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { encodeHead, selfKeys } from '../../src/chat/topic-rows.ts'
@@ -113,4 +116,70 @@ test('what has expired is worked out once, however many refused edits ask for it
   const s = new TopicState(team, [...w.rows.get(team)!.values()])
   expect(expiredIn(s, w.now)).toEqual([[1, 3]])
   expect(expiredIn(s, w.now + 1)).toBe(expiredIn(s, w.now))
+  const before = expiredIn(s, w.now)
+  s.hide(anna, [[1, 2]])
+  expect(expiredIn(s, w.now), 'also with deletions of a member between them').toBe(before)
+  s.hide('', [[2, 3]])
+  expect(expiredIn(s, w.now)).toEqual([[1, 2]])
+})
+
+test('P3: a publish that has filled the topic gets its answer again', () => {
+  const w = group(1)
+  w.limits = { ...limits, maxBytesAboutMessages: 100 }
+  const last = pub('text', { files: [file(1)], head: replacing(1) })
+  const { parts } = w.run(anna, team, last)
+  expect(edit(w, 1)).toBe(422)
+  expect(w.run(anna, team, last).parts).toEqual(parts)
+})
+
+/** How far a new message reaches back (0: it is no edit), which one is removed, and from where on messages expire. */
+const step = fc.record({
+  back: fc.nat(6),
+  removed: fc.option(fc.nat(12), { freq: 2 }),
+  from: fc.option(fc.nat(150), { freq: 2 }),
+})
+
+test('what is remembered about edits is what a new owner would work out', () => {
+  const check = fc.property(fc.array(step, { size: 'max', maxLength: 150 }), (steps) => {
+    const edits = new Edits([])
+    const there = new Map<number, number>()
+    let [from, gone]: [number, Span[]] = [3, []]
+    for (const [at, it] of steps.entries()) {
+      const seq = at + 1
+      if (it.back > 0 && it.back < seq && !isIn(gone, seq - it.back)) {
+        edits.add(seq, replacing(seq - it.back))
+        there.set(seq, seq - it.back)
+      }
+      if (it.removed !== null && it.removed < seq) {
+        const spans = edits.withEdits([[seq - it.removed, seq - it.removed + 1]], [])
+        gone = joinSpans([...gone, ...spans])
+        edits.forget(spans)
+        for (const one of there.keys()) if (isIn(spans, one)) there.delete(one)
+      }
+      if (at % 16 === 0) from = it.from ?? from
+      const root = (one: number): number =>
+        one >= from && there.has(one) ? root(there.get(one)!) : one
+      const outliving = [...there.keys()].filter((one) => one >= from && root(one) < from)
+      expect(edits.outliving(from)).toEqual(joinSpans(outliving.map((one) => [one, one + 1])))
+      const over: Span = [from, from + 20]
+      const version = gone.length + gone.reduce((sum, [low, high]) => sum + 1_000 * (high - low), 0)
+      expect(edits.expired(over, [gone], version)).toEqual(edits.expiring(over, [gone]))
+      expect(withoutSpans([over], edits.outliving(from))).toEqual(
+        withoutSpans(edits.expiring(over, [gone]), [[over[1], Infinity]]),
+      )
+    }
+  })
+  fc.assert(check, { numRuns: 20 })
+})
+
+test('edits that stay are not collected any more when aux.keep has ended', () => {
+  const w = group(1)
+  w.run(anna, team, keep(60))
+  const s = new TopicState(team, [...w.rows.get(team)!.values()])
+  refuseToPileEdit(s, 1, limits)
+  const collected = s.rare.edits.outliving(2)
+  s.times.keepFor(0, 2, w.now)
+  refuseToPileEdit(s, 1, limits)
+  s.rare.edits.add(2, replacing(1))
+  expect(collected).toEqual([])
 })
