@@ -122,6 +122,8 @@ export interface UserCard extends Readonly<ShownColumns> {
   readonly unproved?: readonly string[]
   /** The user is in so many topics that others may not add them to more groups. */
   readonly isFull?: true
+  /** The user is in so many groups that they may make and join no further one. */
+  readonly hasMostGroups?: true
   /** The user has blocked whoever is about to add them to a group. Only then the card says so. */
   readonly blocks?: true
   /** As in the account. Missing: 0, or a node up to 0.3.15 has answered. */
@@ -166,6 +168,8 @@ export interface SubCommand extends Ordered {
   readonly facts?: UserCards
   /** Set by an edge: others hear of this session only if it stays for a while (protocol.md 6.4). */
   readonly background?: boolean
+  /** Set by an edge, as in the user's card. Owners up to 0.3.27 ignore it. */
+  readonly hasMostGroups?: true
   /**
    * Set by an edge: the request was sent before and may have been carried out. It then attaches
    * members, and makes nobody a member.

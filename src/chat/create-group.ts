@@ -8,6 +8,7 @@ import { defaultsAtCreation } from './rights.ts'
 import { refuseAliases } from './aliases.ts'
 import { aliasesOf, isImmutable, normalTags } from './tag-list.ts'
 import { listFiles, tellShown } from './shown-files.ts'
+import { tooManyGroups } from './sub-group.ts'
 import { listed } from './turn.ts'
 import type { Turn } from './turn.ts'
 
@@ -22,6 +23,7 @@ export function createGroup(t: Turn, command: SubCommand): Member | CtrlPart {
   const written = changeColumns({}, desc ?? {}, { owner: true, member: true, root: isRoot })
   if ('code' in written) return written
   if (tags.some(isImmutable)) return replies.denied
+  if (command.hasMostGroups === true) return tooManyGroups
   const refusal = refuseAliases(t, aliasesOf(tags), command.claimed, s.description.epoch)
   if (refusal !== null) return refusal
 

@@ -9,6 +9,11 @@ import { newcomerMode } from './rights.ts'
 import type { Rights } from './rights.ts'
 import { listed, tellModes } from './turn.ts'
 import type { Turn } from './turn.ts'
+import { maxGroups } from './user-record.ts'
+
+export const tooManyGroups = policy(
+  `you are in ${maxGroups} groups and channels; leave or delete some first`,
+)
 
 /**
  * A user who is no subscriber joins a group by a plain `{sub}` (protocol.md 5.1). Returns the new
@@ -24,6 +29,7 @@ export function joinGroup(t: Turn, command: SubCommand): Member | CtrlPart {
     if (!actor.asChan && ((asked ?? J) & J) !== 0) liftBlock(t)
     return replies.denied
   }
+  if (command.hasMostGroups === true) return tooManyGroups
   const { members } = s
   if (actor.asChan) {
     const readers = members.count - members.fullCount

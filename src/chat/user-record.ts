@@ -1,5 +1,6 @@
 import type { FileId } from '../ids/file-id.ts'
 import { topicFromKey, topicKey } from '../ids/topic-key.ts'
+import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { selfTopicMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
@@ -26,6 +27,11 @@ export const maxGoneTopics = 1_024
  * somebody else could make that slow for them.
  */
 export const maxInvited = 2_048
+/**
+ * Groups and channels in a user's list. Above: the user makes and joins no further one. Others cannot bring that about: they add
+ * to groups only up to {@link maxInvited}, and chats of two do not count.
+ */
+export const maxGroups = 16_384
 
 /** The serial of an account whose logins nobody has ended yet. */
 export const firstSerial = 1
@@ -88,6 +94,7 @@ export class UserRecord {
   #seenDirty = false
   readonly #dirty = new Set<TopicName>()
   #gone = 0
+  #groups = 0
   readonly #firstGone = new FirstToLeave(this.list)
 
   constructor(rows: readonly Row[]) {
@@ -111,8 +118,10 @@ export class UserRecord {
     for (const row of rows) {
       const reader = new RowReader(row.value)
       const listed = { updated: reader.varint(), left: reader.varint() }
-      this.list.set(topicFromKey(row.key), listed)
+      const topic = topicFromKey(row.key)
+      this.list.set(topic, listed)
       if (listed.left > 0) this.#gone++
+      else this.#countGroup(topic, 1)
     }
   }
 
@@ -154,6 +163,7 @@ export class UserRecord {
     const was = before !== undefined && before.left === 0
     this.list.set(topic, { updated: at, left: gone ? at : 0 })
     this.#dirty.add(topic)
+    if (was === gone) this.#countGroup(topic, gone ? -1 : 1)
     if (was && gone) this.#gone++
     if (before !== undefined && !was && !gone) this.#gone--
     if (this.#gone > maxGoneTopics) this.#forgetOne(at)
@@ -171,6 +181,7 @@ export class UserRecord {
   forgetTopics(topics: Iterable<TopicName>): void {
     for (const topic of topics) {
       if (this.list.get(topic)!.left > 0) this.#gone--
+      else this.#countGroup(topic, -1)
       this.list.delete(topic)
       this.#dirty.add(topic)
     }
@@ -180,6 +191,7 @@ export class UserRecord {
   takeOverList(before: UserRecord): void {
     for (const [topic, listed] of before.list) this.list.set(topic, listed)
     this.#gone = before.#gone
+    this.#groups = before.#groups
   }
 
   forgetSeen(): void {
@@ -190,6 +202,11 @@ export class UserRecord {
   /** How many topics are in the list. */
   get topics(): number {
     return this.list.size - this.#gone
+  }
+
+  /** How many of them are groups or channels. */
+  get groups(): number {
+    return this.#groups
   }
 
   /** Approximate bytes in memory. */
@@ -231,6 +248,10 @@ export class UserRecord {
     this.#seenDirty = false
     this.#dirty.clear()
     return writes
+  }
+
+  #countGroup(topic: TopicName, by: 1 | -1): void {
+    if (kindOf(topic) === 'grp') this.#groups += by
   }
 
   #forgetOne(at: number): void {

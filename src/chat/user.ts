@@ -23,7 +23,7 @@ import { pres } from './turn.ts'
 import { answerCode, deleteCredential, unproved } from './user-credentials.ts'
 import { getMe, getMeAfterSub } from './user-get.ts'
 import { audited, isByAdmin, withAudit } from './audit.ts'
-import { maxInvited, UserRecord } from './user-record.ts'
+import { maxGroups, maxInvited, UserRecord } from './user-record.ts'
 import type { Account } from './user-record.ts'
 import { deleteUser, nameFree, revoke, setMe, setOwnWant, stateOf, tellState } from './user-set.ts'
 import type { MeTurn } from './user-set.ts'
@@ -254,6 +254,7 @@ export class User implements Entity {
       login: account.login ?? '',
       ...(missing.length === 0 ? {} : { unproved: missing }),
       ...(this.#record.topics < maxInvited ? {} : { isFull: true }),
+      ...(this.#record.groups < maxGroups ? {} : { hasMostGroups: true }),
       ...(account.leap === undefined ? {} : { leap: account.leap }),
     }
   }

@@ -22,6 +22,7 @@ import type { AskEntity } from './cards.ts'
 import type { EdgeMessage, Post } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import { expand } from '../wire/topic-messages.ts'
+import { GroupCounts } from './group-counts.ts'
 import { Inspection } from './inspection.ts'
 import { Logins } from './logins.ts'
 import { noteSpeaker } from './lost-signals.ts'
@@ -56,6 +57,7 @@ export class Hub implements Topics {
   readonly #requests: Requests
   readonly #search: Searches
   readonly #logins: Logins
+  readonly #groupCounts: GroupCounts
   readonly inspection: Inspection
 
   constructor(deps: {
@@ -115,6 +117,7 @@ export class Hub implements Topics {
       pass: (...request) => this.request(...request),
       isAttached: (sid, topic) => this.isAttached(sid, topic),
     })
+    this.#groupCounts = new GroupCounts(ask, clock)
     this.inspection = new Inspection(partitions, calls)
     this.#logins = new Logins({
       partitions,
@@ -179,7 +182,9 @@ export class Hub implements Topics {
       const entering = this.#proxies.arrive(from, request)
       const whole = this.#withMissed(from, topic, command)
       const marked = from.isBackground ? { ...whole, background: true } : whole
-      return this.#requests.command(from, request, marked, entering, done)
+      return this.#groupCounts.check(from, topic, marked, (checked, until) =>
+        this.#requests.command(from, request, checked, entering, done, until),
+      )
     }
     this.#requests.command(from, request, command, attached, done)
   }

@@ -4,9 +4,10 @@ import type { Entity, EntityResult, Row } from '../../src/chat/entity.ts'
 import { openEntity, openInSteps, rowsPerStep } from '../../src/chat/open.ts'
 import { RowWriter } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
+import { maxGroups, UserRecord } from '../../src/chat/user-record.ts'
 import { maxCardTopics, maxStateTopics } from '../../src/chat/user-set.ts'
 import { topicKey } from '../../src/ids/topic-key.ts'
-import { p2pName } from '../../src/ids/topic-name.ts'
+import { grpTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { anna, ben, codes, people, team } from './world.ts'
@@ -78,4 +79,24 @@ test('an account that is restored between two steps keeps the topics that have n
   // The user is still a member there, so nothing would put the topic into the list again.
   expect(user.ask({ kind: 'list' }, world.env(ben)).response).toEqual([team])
   expect(user.takeWrites().filter(({ table }) => table === tables.list)).toEqual([])
+})
+
+test('chats of two, which strangers may begin, do not count as groups', () => {
+  const { user } = bot(maxGroups)
+  expect(user.ask({ kind: 'card' }, w.env(anna)).response).not.toHaveProperty('hasMostGroups')
+})
+
+test('the groups of a user are counted once, and only while they are in the list', () => {
+  const [other, chat] = [grpTopic(9, 1), p2pName(anna, ben)]
+  const record = new UserRecord([team, chat].map(listRow))
+  const counts = [false, false, true, true, false].map((gone) => {
+    record.setListed(other, gone, 2)
+    return record.groups
+  })
+  expect(counts).toEqual([2, 2, 1, 1, 2])
+  record.rememberLeft(grpTopic(9, 2), 3)
+  record.forgetTopics([team, chat, grpTopic(9, 2)])
+  const next = new UserRecord([])
+  next.takeOverList(record)
+  expect(next.groups).toBe(1)
 })
