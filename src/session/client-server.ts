@@ -24,6 +24,7 @@ import { isRefusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { LongPolling } from './long-polling.ts'
 import type { PollAnswer, PollRelay, PollRequest } from './long-polling.ts'
+import { Owed } from './owed.ts'
 import { PasswordQueue } from './password-queue.ts'
 import type {
   ClientProtocol,
@@ -111,6 +112,7 @@ export class ClientServer {
   readonly #polls: LongPolling
   readonly #others: readonly ConnectionServer[]
   readonly #hearts: Heartbeat[] = []
+  readonly #sender: CodeSender | undefined
   #isDraining = false
 
   constructor(deps: ClientServerDeps) {
@@ -118,6 +120,8 @@ export class ClientServer {
     const metrics = sessionMetrics(deps.metrics)
     const times = { idleMs: options.idleMs, deadlineMs: options.handshakeMs }
     const { requiredCredentials: required, fixedCode } = options
+    const owed = new Owed(metrics)
+    this.#sender = sender
     this.#entrance = new Entrance(deps, metrics)
     this.#deps = {
       topics: deps.topics,
@@ -142,11 +146,13 @@ export class ClientServer {
       signUp: new SignUpPolicy(options, deps.topics, limits('accounts')),
       contacts: new AddressGate(options.contactsPerUser, 3_600, limits('contacts')),
       actedFor: new ActedFor(),
+      owed,
       requestMemory: new RequestMemory(
         new MemoryShare(options.allRequestsBytes, metrics.requestBytes),
       ),
       providers: deps.providers ?? null,
-      codes: sender === undefined ? null : new Codes({ ...deps, sender, required, fixedCode }),
+      codes:
+        sender === undefined ? null : new Codes({ ...deps, sender, required, fixedCode, owed }),
     }
     this.#messageBounds = { maxBytes: options.maxMessageBytes, maxSkippedBytes }
     this.#unfinished = new UnfinishedMessages(
@@ -273,16 +279,18 @@ export class ClientServer {
 
   /**
    * Refuses new upgrades and transfers of files, and sends all sessions away over `windowMs`. Waits
-   * another `windowMs` at most until they are gone, and `transfersMs` from now for files under way.
+   * another `windowMs` at most until they are gone, and `transfersMs` from now for files, codes and what is owed.
    */
   async drain(windowMs: number, transfersMs = 0): Promise<void> {
     this.#isDraining = true
     const { shares } = this.#entrance
     shares.refuseFiles()
-    const transfers = this.#waitWhile(() => shares.files > 0, transfersMs)
+    const { clock, owed } = this.#deps
+    const end = clock.monotonic() + transfersMs
     await this.sendAway(windowMs)
     await this.#waitWhile(() => this.#connections > 0, Math.max(windowMs, 1_000))
-    await transfers
+    const underWay = (): number => shares.files + owed.size + (this.#sender?.open ?? 0)
+    await this.#waitWhile(() => underWay() > 0, end - clock.monotonic())
     if (shares.files === 0) return
     this.#deps.logger.warn(
       { files: shares.files },
@@ -307,6 +315,10 @@ export class ClientServer {
     if (left.length > 0) await new Promise<void>((resolve) => this.#deps.timers.soon(resolve))
     await Promise.all([this.#http.close(), ...this.#others.map((server) => server.close())])
     for (const heart of [this.#deps.heartbeat, ...this.#hearts]) heart.close()
+    const { owed, logger } = this.#deps
+    owed.giveUp(logger)
+    const codes = this.#sender?.open ?? 0
+    if (codes > 0) logger.warn({ codes }, 'the stop gives up codes that nobody has taken yet')
   }
 
   /** Serves a request of a client that polls, which another node passes on. */

@@ -13,6 +13,7 @@ import { AddressGate } from './address-gate.ts'
 import { cardOf, refuseLesserLogin } from './accounts.ts'
 import type { Person } from './check-secret.ts'
 import { normalAddress } from './addresses.ts'
+import type { Owed } from './owed.ts'
 import { isRefusal, malformed, policyRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import type { CredBody, Maybe } from './schema.ts'
@@ -34,6 +35,8 @@ export interface CodeSender {
   readonly methods: readonly string[]
   /** Takes the message, and delivers it soon. False: too many wait. */
   send(message: CodeMessage): boolean
+  /** Messages that it has taken, and has neither delivered nor given up. Missing: it keeps none. */
+  readonly open?: number
 }
 
 export interface CodesDeps {
@@ -47,6 +50,8 @@ export interface CodesDeps {
   readonly fixedCode: string
   /** Missing: no other process takes clients at this address. */
   readonly limits?: SharedLimits | undefined
+  /** Missing: no stop waits for a code that is being made. */
+  readonly owed?: Owed
 }
 
 /** Codes to one e-mail address or phone number per hour and node, whoever asks. Above: none is sent. */
@@ -195,9 +200,11 @@ export class Codes {
     }
     const address = normalAddress(meth, rest.join(':'))
     if (address === null) return malformed(`this is no address for ${meth}`)
-    const { clock, logger } = this.#deps
+    const { clock, logger, owed } = this.#deps
     if (!this.#resets.admits(network, clock.monotonic())) return refusal('rate-limited')
-    this.#sendReset(address, lang).catch((error: unknown) => {
+    const sent = this.#sendReset(address, lang)
+    const ended = owed?.until(sent, { request: 'code-create', entity: '' }) ?? sent
+    ended.catch((error: unknown) => {
       logger.error({ error: String(error) }, 'a code for a new password could not be sent')
     })
     return null

@@ -54,13 +54,15 @@ export async function isDeviceOf(
  */
 export function tellDevice(session: Session, before = ''): Promise<void> | null {
   const { deps, uid, device: id, lang, sid } = session
-  const { topics, options, clock, logger } = deps
+  const { topics, options, clock, logger, owed } = deps
   if (before === '' && id === '') return null
   const device: Device = { id, platform: platformOf(session), lang, at: clock.now(), sid }
   const tell = async (): Promise<void> => {
     // A device is lost without push, too: other nodes may have it, or this one later.
     const removal = { kind: 'device-remove', id: before } as const
-    const isLost = before !== '' && (await topics.order(uid, removal)) instanceof Unanswered
+    const remove = () =>
+      owed.until(topics.order(uid, removal), { request: removal.kind, entity: uid })
+    const isLost = before !== '' && (await remove()) instanceof Unanswered
     // The user may log in there again meanwhile.
     if (isLost && id === '') await insist(deps, uid, { ...removal, upTo: device.at })
     if (id === '') return

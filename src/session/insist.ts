@@ -1,5 +1,6 @@
 import type { EntityRequest } from '../chat/ask.ts'
 import { Unanswered } from '../edge/topics.ts'
+import { limits } from '../limits.ts'
 import type { SessionDeps } from './session-deps.ts'
 
 /** How long a node insists on a request, ms. Above: it gives up, and says so in its log. */
@@ -8,18 +9,26 @@ const maxInsistingMs = 120_000
 const firstPauseMs = 250
 const maxPauseMs = 8_000
 
-export type InsistingDeps = Pick<SessionDeps, 'topics' | 'clock' | 'timers' | 'logger' | 'metrics'>
+export type InsistingDeps = Pick<
+  SessionDeps,
+  'topics' | 'clock' | 'timers' | 'logger' | 'metrics' | 'owed'
+>
 
 /**
  * Repeats a request until it is answered, because no client would ask for it a second time.
  * It must do no harm if it is carried out twice, or late.
  */
-export async function insist(
-  { topics, clock, timers, logger, metrics }: InsistingDeps,
+export function insist(deps: InsistingDeps, entity: string, request: EntityRequest): Promise<void> {
+  return deps.owed.until(repeat(deps, entity, request), { request: request.kind, entity })
+}
+
+async function repeat(
+  { topics, clock, timers, logger, metrics, owed }: InsistingDeps,
   entity: string,
   request: EntityRequest,
 ): Promise<void> {
-  const until = clock.monotonic() + maxInsistingMs
+  const until =
+    clock.monotonic() + (owed.hasRoomFor(entity) ? maxInsistingMs : limits.requestDeadlineMs)
   for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, maxPauseMs)) {
     const answer = await topics.order(entity, request, until)
     if (!(answer instanceof Unanswered)) return

@@ -11,6 +11,7 @@ import type { Codes } from './codes.ts'
 import type { Heartbeat } from './heartbeat.ts'
 import type { LoginProviders } from './login-providers.ts'
 import type { NewConnections } from './new-connections.ts'
+import type { Owed } from './owed.ts'
 import type { PasswordQueue } from './password-queue.ts'
 import type { SessionMetrics } from './session-metrics.ts'
 import type { SessionTable } from './session-table.ts'
@@ -45,6 +46,7 @@ export interface SessionDeps {
   /** How many others each user may approach. */
   readonly contacts: AddressGate
   readonly actedFor: ActedFor
+  readonly owed: Owed
   /** Requests that have begun or wait. */
   readonly requestMemory: RequestMemory
   /** Null: nothing here can send codes. */

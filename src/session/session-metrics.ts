@@ -46,6 +46,7 @@ export interface SessionMetrics extends MemoryMetrics {
   readonly accounts: Counter
   readonly passwordsRefused: Counter
   readonly givenUp: Counter
+  readonly owed: Gauge
   readonly latency: Histogram
   readonly roundTrip: Histogram
 }
@@ -113,6 +114,7 @@ export function sessionMetrics(from: Metrics): SessionMetrics {
     accounts: counter('accounts', 'Accounts created.'),
     passwordsRefused: counter('passwords_refused', 'Password checks refused: too many wait.'),
     givenUp: counter('given_up', 'Logouts and clean-ups that no owner carried out within 2 min.'),
+    owed: from.gauge('session_owed', 'Logouts, clean-ups and new codes that wait for an owner.'),
     latency: from.histogram(
       'session_request_seconds',
       'From a request to its last answer. Typing and receipts are left out.',

@@ -63,6 +63,10 @@ export class CodePost implements CodeSender {
     this.methods = [...this.#ways.keys()]
   }
 
+  get open(): number {
+    return [...this.#ways.values()].reduce((sum, way) => sum + way.open, 0)
+  }
+
   send(message: CodeMessage): boolean {
     const way = this.#ways.get(message.meth)
     if (way === undefined || way.open >= maxOpen) return false

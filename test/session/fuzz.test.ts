@@ -11,6 +11,7 @@ import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Logger } from '../../src/ports.ts'
 import { defaultSessionOptions } from '../../src/session/session-options.ts'
 import { Heartbeat } from '../../src/session/heartbeat.ts'
+import { Owed } from '../../src/session/owed.ts'
 import { PasswordQueue } from '../../src/session/password-queue.ts'
 import { Session } from '../../src/session/session.ts'
 import type { SessionDeps } from '../../src/session/session-deps.ts'
@@ -65,6 +66,7 @@ class Bench {
       contacts: new AddressGate(0),
       newConnections: { paidBy() {}, requestedBy() {} },
       actedFor: new ActedFor(),
+      owed: new Owed(metrics),
       codes: null,
       providers: null,
     }

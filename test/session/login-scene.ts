@@ -3,10 +3,11 @@ import type { PeopleDeps } from '../../src/admin/people.ts'
 import type { EntityRequest, LoginRecord } from '../../src/chat/ask.ts'
 import type { UserCard } from '../../src/chat/command.ts'
 import { Unanswered } from '../../src/edge/topics.ts'
-import { silentLogger } from '../../src/ports.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { checkSecret } from '../../src/session/check-secret.ts'
 import type { Person } from '../../src/session/check-secret.ts'
 import { Codes } from '../../src/session/codes.ts'
+import { Owed } from '../../src/session/owed.ts'
 import type { SessionDeps } from '../../src/session/session-deps.ts'
 import type { Session } from '../../src/session/session.ts'
 import { defaultSessionOptions } from '../../src/session/session-options.ts'
@@ -67,11 +68,12 @@ function depsOf(w: World, onTheWay: (request: EntityRequest) => unknown, sent: (
     },
   }
   const fixed = { logger: silentLogger, required: [], fixedCode: '123456' }
-  const codes = new Codes({ topics, clock, sender, ...fixed })
+  const owed = new Owed({ owed: noMetrics.gauge('owed', '') })
+  const codes = new Codes({ topics, clock, sender, owed, ...fixed })
   const options = defaultSessionOptions
   const signUp = new SignUpPolicy(options, topics)
   const forNew = { signUp, mint: { user: () => dora }, metrics: { accounts: { add() {} } } }
-  return { topics, clock, timers: { after }, codes, mailed, options, ...forNew }
+  return { topics, clock, timers: { after }, codes, mailed, options, owed, ...forNew }
 }
 
 /** A node with a session of Anna's and an operator. Passwords are stored as they are. */

@@ -9,6 +9,7 @@ import { silentLogger } from '../../src/ports.ts'
 import { defaultSessionOptions } from '../../src/session/session-options.ts'
 import type { FrameRun } from '../../src/edge/server-message.ts'
 import { Heartbeat } from '../../src/session/heartbeat.ts'
+import { Owed } from '../../src/session/owed.ts'
 import { PasswordQueue } from '../../src/session/password-queue.ts'
 import { SendQueue } from '../../src/session/send-queue.ts'
 import { TurnFlusher } from '../../src/session/turn-flusher.ts'
@@ -101,6 +102,7 @@ export class VirtualEdge {
       contacts: new AddressGate(0),
       newConnections: { paidBy() {}, requestedBy() {} },
       actedFor: new ActedFor(),
+      owed: new Owed(metrics),
       requestMemory: new RequestMemory(new MemoryShare(Infinity, metrics.requestBytes)),
       codes: null,
       providers: null,

@@ -6,8 +6,10 @@ import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { limits, MemoryShare } from '../../src/limits.ts'
 import { Partition } from '../../src/partition/partition.ts'
+import { silentLogger } from '../../src/ports.ts'
 import { tellDevice } from '../../src/session/devices.ts'
 import { personOf } from '../../src/session/login-providers.ts'
+import { maxOwed } from '../../src/session/owed.ts'
 import { refusal, type Refusal } from '../../src/session/refusal.ts'
 import type { SessionOptions } from '../../src/session/session-options.ts'
 import type { Session } from '../../src/session/session.ts'
@@ -113,7 +115,7 @@ async function withPhone() {
   }
   await it.settled(tell('phone'))
   expect(await devices()).toEqual(['phone'])
-  return { ...it, tell, devices, warnings }
+  return { ...it, tell, devices, deps, warnings }
 }
 
 test('a phone that logs out gets no more notices, at the price of a few requests', async () => {
@@ -160,6 +162,33 @@ test('a logout that is given up is counted, and the log names the account', asyn
   await whileFull(() => tell('', 'phone'), 121_000)
   expect(warnings).toEqual([{ request: 'device-remove', entity: annId, why: 'queue-full' }])
   expect(edge.counts.get('session_given_up_total')).toBe(1)
+})
+
+test('a logout is owed until it is carried out, and a stop before that names the account', async () => {
+  const { world, edge, whileFull, tell, deps, warnings } = await withPhone()
+  const { owed } = edge.deps
+  world.kill(1)
+  void tell('', 'phone')
+  for (const ms of [10, 2 * limits.requestDeadlineMs]) {
+    await world.settle(ms)
+    expect(owed.size).toBe(1)
+  }
+  await world.start(2)
+  expect(owed.size).toBe(0)
+  await whileFull(() => tell('', 'phone'))
+  owed.giveUp({ ...silentLogger, ...deps.logger })
+  expect(warnings).toEqual([{ request: 'device-remove', entity: annId }])
+})
+
+test('one account cannot take all room for logouts', async () => {
+  const { edge, whileFull, tell, warnings } = await withPhone()
+  const { owed } = edge.deps
+  const never = new Promise(() => {})
+  for (let n = 0; n <= maxOwed / 2; n++)
+    void owed.until(never, { request: 'device-remove', entity: annId })
+  await whileFull(() => tell('', 'phone'), limits.requestDeadlineMs)
+  expect(warnings).toHaveLength(1)
+  expect(owed.hasRoomFor(benId)).toBe(true)
 })
 
 test('a late logout does not undo the next login', async () => {

@@ -253,7 +253,7 @@ function sendCodes({ deps, lang }: Session, uid: UserId, addresses: readonly Pro
     if (!(await cardSoon(deps, uid))) return
     for (const address of addresses) await deps.codes?.begin(uid, address, lang)
   }
-  work().catch((error: unknown) => {
+  deps.owed.until(work(), { request: 'code-create', entity: uid }).catch((error: unknown) => {
     deps.logger.error({ error: String(error) }, 'codes for a new account could not be sent')
   })
 }
