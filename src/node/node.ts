@@ -368,7 +368,7 @@ export class FlotillaNode implements RunningNode {
       this.#peers.post(to, [peerKinds.draining, this.identity.bootId])
     const withinMs = this.#config.options['drain-timeout-ms'] / 2
     await this.#replicas.drain()
-    await this.#cluster.handover.drain(withinMs)
+    await this.#topics.handOver(() => this.#cluster.handover.drain(withinMs))
     const transfersMs = Math.max(0, transfersEnd - this.#deps.clock.monotonic())
     await this.#clients.drain(Math.min(1_000, withinMs), transfersMs)
   }

@@ -15,6 +15,10 @@ import { answersOf, countOf, publishesOf } from '../wire/publish-runs.ts'
 import { edgeKinds, ownerKinds, topicKinds } from '../wire/topic-messages.ts'
 import type { EdgeMessage, OwnerMessage, Post, TopicMessage } from '../wire/topic-messages.ts'
 
+/** How long a node that stops waits to hear of the new owners of its partitions, and how often it looks, ms. Above: it goes on. */
+const newOwnersMs = 500
+const lookMs = 10
+
 export interface TopicLayerDeps {
   readonly self: NodeIndex
   readonly bootId: BootId
@@ -59,6 +63,7 @@ export class TopicLayer {
   readonly #self: NodeIndex
   readonly #partitions: number
   readonly #spans: PublishSpans | null
+  readonly #timers: Timers
 
   constructor(deps: TopicLayerDeps) {
     const { self, spans = null } = deps
@@ -68,6 +73,7 @@ export class TopicLayer {
     this.#self = self
     this.#partitions = deps.partitions
     this.#spans = spans
+    this.#timers = deps.timers
     const post: Post = (to, m) => {
       if (trace.isOn) trace.posted(to, m)
       if (spans !== null) spans.posted(self, to, m)
@@ -134,6 +140,19 @@ export class TopicLayer {
     this.gate.drop(node)
     this.hub.nodeDown(node)
     this.owner.nodeDown(node)
+  }
+
+  /**
+   * Passes on the partitions, and waits until the new owners have spoken. A session that left before would be unknown to them:
+   * its user would get no last seen, and no hook would hear that they are offline.
+   */
+  async handOver(passOn: () => Promise<void>): Promise<void> {
+    const led = this.owner.led.map(({ id }) => id)
+    await passOn()
+    const isUnknown = (id: GroupId): boolean =>
+      !this.owner.owns(id) && [0, this.#self].includes(this.hub.ownerOf(id))
+    for (let ms = 0; ms < newOwnersMs && led.some(isUnknown); ms += lookMs)
+      await new Promise<void>((resolve) => this.#timers.after(lookMs, resolve))
   }
 
   close(): void {
