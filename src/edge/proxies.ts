@@ -249,13 +249,14 @@ export class Proxies {
     this.#watches.acts(from)
   }
 
-  /** The owner did not let the session in. */
+  /** The owner did not let the session in, or nobody knows. */
   notEntered(from: Subscriber, topic: TopicName, attachment: Attachment): void {
     attachment.asked--
-    if (attachment.live || attachment.asked > 0) return
-    if (this.#proxies.get(topic)?.sessions.get(from.sid) === attachment) {
+    const current = this.#proxies.get(topic)?.sessions.get(from.sid)
+    // The session has gone. An attempt that was sent after that may have been carried out.
+    if (current === undefined) return this.#dropped(topic, from)
+    if (current === attachment && !attachment.live && attachment.asked === 0)
       this.depart(from.sid, topic)
-    }
   }
 
   /**

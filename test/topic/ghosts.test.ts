@@ -3,6 +3,7 @@ import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { Presence } from '../../src/owner/presence.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { group, Scene } from '../conformance/topic.ts'
+import { LateLinks } from './late-links.ts'
 import { Client } from './world.ts'
 
 /** Sessions of an edge that is gone, came back with fewer, or was started anew: none lives on as a ghost. */
@@ -284,3 +285,27 @@ test('a device on another node does not change the program that others see until
   await world.settle(6_000)
   expect(new Set(told('ua'))).toEqual(new Set([b.uid]))
 })
+
+test.for(['me', 'group'] as const)(
+  'a session has gone, its {sub} to %s goes to the next owner, and the answer comes too late: it is not counted',
+  async (where) => {
+    const { world, clients } = await Scene.make(spread, 2)
+    const { uid } = clients[1]!
+    const topic = where === 'me' ? meTopic(uid) : group
+    clients[1]!.gone()
+    await world.settle()
+    const links = new LateLinks(world)
+    const session = new Client(world, 3, uid, 'impatient')
+    links.hold(3, 1)
+    session.send(topic, { kind: 'sub' })
+    session.gone()
+    links.hold(2, 3)
+    world.groupOf(topic).elect(2)
+    await world.settle()
+    links.pass(2, 3, Infinity) // the node hears of the new owner
+    await world.settle(5_000)
+    links.release(2, 3)
+    await world.settle()
+    expect(world.node(2).owner.reads(topic, uid)).toBe(false)
+  },
+)
