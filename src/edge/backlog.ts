@@ -21,12 +21,15 @@ export function thinnedOut(backlog: readonly Streamed[]): Streamed[] {
 
 /**
  * The number of the last message stays: perhaps no later one comes to show the gap. The news of the messages go too, or they alone
- * would fill the backlog. Watchers are told when the gap is fetched.
+ * would fill the backlog. Watchers are told when the gap is fetched. Deletions stay behind the number: the gap also brings what a
+ * user has deleted for themselves, and apps would keep a message that came behind its deletion.
  */
 export function withoutMessages(backlog: readonly Streamed[]): Streamed[] {
   const last = backlog.filter(isMessage).reduce((most, { seq }) => Math.max(most, seq), 0)
   const others = backlog.filter((event) => !isMessage(event) && !isNews(event))
-  return last === 0 ? others : [...others, { kind: 'passed', seq: last }]
+  if (last === 0) return others
+  const before = others.filter((event) => !isDeletion(event))
+  return [...before, { kind: 'passed', seq: last }, ...others.filter(isDeletion)]
 }
 
 /** Marks and other notes that stay in a full backlog. Above: the oldest go. */
@@ -67,6 +70,10 @@ function isMessage(event: Streamed): event is DataEvent | PassedEvent {
   return event.kind === 'data' || event.kind === 'passed'
 }
 
+export function isDeletion(event: Streamed): event is PresEvent & { readonly what: 'del' } {
+  return event.kind === 'pres' && event.what === 'del'
+}
+
 export function isNews(event: Streamed): event is PresEvent & { readonly what: 'msg' } {
   return event.kind === 'pres' && event.what === 'msg'
 }
@@ -74,8 +81,4 @@ export function isNews(event: Streamed): event is PresEvent & { readonly what: '
 /** Visitors of an open group lose their rights by an eviction alone. */
 export function changesRights(event: Streamed): event is ModesEvent | EvictEvent {
   return event.kind === 'modes' || event.kind === 'evict'
-}
-
-export function takesOut(event: Streamed): event is TopicEvent {
-  return event.kind === 'evict' || event.kind === 'closed'
 }

@@ -1,9 +1,14 @@
 import type { EvictEvent, TopicEvent } from '../chat/event.ts'
 import { clientTopicName } from '../ids/topic-name.ts'
 import type { Attachment } from './attachment.ts'
+import type { Streamed } from './backlog.ts'
 import type { ProxyDeps } from './proxy-deps.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 import { ctrlMessage } from './render.ts'
+
+export function takesOut(event: Streamed): event is TopicEvent {
+  return event.kind === 'evict' || event.kind === 'closed'
+}
 
 /** Takes the sessions of one user out of a topic. */
 export function evictUser(proxy: ProxyTopic, event: EvictEvent, deps: ProxyDeps): void {

@@ -8,9 +8,9 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Term } from '../raft/entry.ts'
 import { AttachedSessions } from './attached-sessions.ts'
 import type { Attachment } from './attachment.ts'
-import { changesRights, maxBacklog, thinnedOut, takesOut, withoutRightsOf } from './backlog.ts'
+import { changesRights, isDeletion, maxBacklog, thinnedOut, withoutRightsOf } from './backlog.ts'
 import type { Streamed } from './backlog.ts'
-import { evictAll, evictUser } from './evictions.ts'
+import { evictAll, evictUser, takesOut } from './evictions.ts'
 import { FanOut, newsOf } from './fan-out.ts'
 import { type KnownMembers, knownMembersOf } from './known-members.ts'
 import { KnownWatchers } from './known-watchers.ts'
@@ -51,7 +51,7 @@ export class ProxyTopic {
   #cursor: number | null = null
   /** The last message that was announced to watchers. Unlike the cursor it never goes back. */
   #announced = 0
-  /** Events that wait until missed messages have come; null if none are missing. */
+  /** What waits for missed messages, or null. Its first event shows the gap, so a late page of an earlier one frees nothing. */
   #backlog: Streamed[] | null = null
   /** How many of them stayed when the messages were last taken out. That is not tried again until they have doubled. */
   #stayed = 0
@@ -138,7 +138,7 @@ export class ProxyTopic {
     this.#cursor = low
     // Pages that reach further would overtake what waits here: perhaps somebody's eviction.
     if (this.#backlog !== null) return this.receive({ kind: 'passed', seq: high })
-    this.#backlog = []
+    this.#backlog = [{ kind: 'passed', seq: high }]
     this.#deps.catchUp(this, low + 1, high + 1)
   }
 
@@ -198,7 +198,8 @@ export class ProxyTopic {
       sometimes(true, 'topic: a proxy caught up after its owner changed')
       // The pages overtake what waits, and the answer lacks the rights of those who were just entering.
       for (const event of this.#backlog ?? []) if (changesRights(event)) this.#passOn(event)
-      this.#backlog = this.#backlog?.filter((event) => !changesRights(event)) ?? []
+      const others = this.#backlog?.filter((event) => !changesRights(event)) ?? []
+      this.#backlog = [{ kind: 'passed', seq }, ...others]
       // Watchers only learn that there is something new, and the last message is enough for that.
       const needsAll = this.#hasReaders() || this.#fanOut.isRinging
       this.#deps.catchUp(this, needsAll ? from + 1 : seq, seq + 1)
@@ -260,8 +261,8 @@ export class ProxyTopic {
       this.#deps.backlogs.recount(this, this.#backlog)
     }
     // The answer to a deletion overtakes the messages that wait. So the session that has asked must hear of it again.
-    const isDeletion = event.kind === 'pres' && event.what === 'del'
-    this.#deps.backlogs.add(this, this.#backlog, isDeletion ? { ...event, skipSid: '' } : event)
+    const forAll = isDeletion(event) ? { ...event, skipSid: '' } : event
+    this.#deps.backlogs.add(this, this.#backlog, forAll)
   }
 
   /** Missed messages from `low` on, ascending. `more`: the page was full, so there are more. */
@@ -321,7 +322,7 @@ export class ProxyTopic {
     if (this.#isRead()) {
       sometimes(true, 'topic: messages were left out, and somebody may read them now')
       this.#deps.numbersOnly(this, false)
-      this.#backlog = []
+      this.#backlog = [{ kind: 'passed', seq }]
       return this.#deps.catchUp(this, this.#hasReaders() ? from + 1 : seq, seq + 1)
     }
     this.#cursor = seq
@@ -369,9 +370,8 @@ export class ProxyTopic {
       case 'list':
         return this.#deps.listChanged(this.name as string as UserId, event)
       case 'present':
-        for (const news of this.#present.compare(event.uids, this.#hasReaders())) {
+        for (const news of this.#present.compare(event.uids, this.#hasReaders()))
           this.#fanOut.pres(news)
-        }
         return
       case 'members':
         return this.members?.compare(event.members).forEach((news) => this.#passOn(news))

@@ -116,13 +116,49 @@ function news(seq: number): TopicEvent {
 test('messages for which the backlog had no room are fetched, also if no later one comes', () => {
   const { proxy, asked, session } = proxyWorld()
   proxy.enter(session('a'), 0)
-  proxy.attached(1, 1, []) // the first message is missing
-  proxy.events(1, [news(1)])
+  proxy.attached(1, 1, []) // the first message is missing, and its number waits
   const last = maxBacklog / 2 + 1
   for (let seq = 2; seq <= last; seq++) proxy.events(1, [data(seq), news(seq)])
   proxy.caughtUp([data(1)], 2, false, 1)
   expect(asked.at(-1)).toEqual([2, last + 1])
 })
+
+test('in a full backlog the news of a deletion stays behind its message', () => {
+  const { proxy, got, session } = proxyWorld()
+  const onlyOwn = { to: 'attached', onlyUser: uid, needs: 0, anyOf: 0 } as const
+  proxy.enter(session('a'), 0)
+  proxy.attaching()
+  proxy.events(1, [
+    data(1),
+    { kind: 'pres', what: 'del', clear: 1, delseq: [{ low: 1 }], ...onlyOwn },
+  ])
+  for (let n = 0; n < maxBacklog; n++) proxy.events(1, [news(1)])
+  proxy.attached(1, 0, [])
+  proxy.caughtUp([data(1)], 2, false, 1) // it is still there for others
+  expect(got).toMatchObject([{ data: { seq: 1 } }, { pres: { what: 'del' } }])
+})
+
+test.for(['a report', 'a number', 'a session'] as const)(
+  'the late page of an earlier catch-up lets no eviction overtake the messages that %s has shown',
+  (what) => {
+    const { proxy, got, session } = proxyWorld()
+    proxy.enter(session('a'), 0)
+    proxy.attached(1, 1, [])
+    proxy.attached(1, 1, []) // so two pages are under way
+    proxy.caughtUp([data(1)], 2, false, 1)
+    if (what === 'a report') proxy.attached(1, 2, [])
+    else if (what === 'a number') proxy.passed(1, 2)
+    else proxy.enter(session('b'), 2)
+    proxy.events(1, [{ kind: 'evict', uid, unsub: true }])
+    proxy.caughtUp([data(1)], 2, false, 1)
+    proxy.caughtUp([data(2)], 3, false, 2)
+    expect(got.slice(0, 3)).toMatchObject([
+      { data: { seq: 1 } },
+      { data: { seq: 2 } },
+      { ctrl: { code: 205 } },
+    ])
+  },
+)
 
 test('of many messages and their news only the last number stays in a full backlog', () => {
   expect(withoutMessages([data(1), news(1), data(2), news(2)])).toEqual([
