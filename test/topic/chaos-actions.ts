@@ -1,7 +1,9 @@
 import { kindOf, meTopic } from '../../src/ids/topic-name.ts'
+import { listen } from './chaos-channel.ts'
 import type { ChaosRun } from './chaos-run.ts'
-import { kickInTheMiddle, manage, takeReading } from './chaos-kicks.ts'
-import { produce, publish } from './chaos-publishes.ts'
+import { kickInTheMiddle, manage, pileUp, takeReading } from './chaos-kicks.ts'
+import { browse, react } from './chaos-pages.ts'
+import { deleteSome, edit, produce, publish, schedule } from './chaos-publishes.ts'
 import type { Dice } from './chaos-time.ts'
 
 /** Something that clients do, and how often. */
@@ -43,18 +45,7 @@ function history(run: ChaosRun, dice: Dice): void {
 
 function remove(run: ChaosRun, dice: Dice): void {
   const [client, topic] = run.attached(dice)
-  const top = run.truth.messages(topic).size
-  if (client === undefined || top === 0) return
-  const low = 1 + dice.below(top)
-  const hi = low + 1 + dice.below(3)
-  const hard = dice.chance(50)
-  const deleted = run.truth.deleted.get(topic) ?? new Set()
-  if (hard) for (let seq = low; seq < hi; seq++) deleted.add(seq)
-  run.truth.deleted.set(topic, deleted)
-  const own = run.truth.hidden.get(`${client.uid} ${topic}`) ?? new Set()
-  for (let seq = low; seq < hi; seq++) own.add(seq)
-  run.truth.hidden.set(`${client.uid} ${topic}`, own)
-  client.send(topic, { kind: 'del', what: 'msg', delseq: [{ low, hi }], hard })
+  if (client !== undefined) deleteSome(run, dice, client, topic)
 }
 
 function vanish(run: ChaosRun, dice: Dice): void {
@@ -94,7 +85,16 @@ function resume(run: ChaosRun, dice: Dice): void {
   })
 }
 
-export const actions: readonly (readonly [weight: number, action: Action])[] = [
+/** A session asks to enter, and its client does not wait for the answer. */
+function giveUp(run: ChaosRun, dice: Dice): void {
+  const client = run.client(dice.pick(run.uids), dice.pick(run.world.living))
+  client.send(dice.pick([meTopic(client.uid), ...run.topicsOf(client.uid)]), enter)
+  run.world.time.after(dice.below(100), () => client.leaveForGood())
+}
+
+export type Actions = readonly (readonly [weight: number, action: Action])[]
+
+export const actions: Actions = [
   [30, publish],
   [20, produce],
   [14, join],
@@ -109,4 +109,16 @@ export const actions: readonly (readonly [weight: number, action: Action])[] = [
   [6, arrive],
   [4, dawdle],
   [3, resume],
+]
+
+export const crampedActions: Actions = [
+  ...actions,
+  [5, browse],
+  [4, react],
+  [6, remove],
+  [3, pileUp],
+  [4, edit],
+  [3, schedule],
+  [3, listen],
+  [4, giveUp],
 ]

@@ -6,6 +6,7 @@ import type { TopicName } from '../../src/ids/topic-name.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { limits } from '../../src/limits.ts'
 import { entityKey } from '../../src/partition/rows.ts'
+import { checkAnonymous } from './chaos-channel.ts'
 import type { ChaosClient, Stay } from './chaos-client.ts'
 import type { ChaosRun } from './chaos-run.ts'
 
@@ -17,11 +18,14 @@ export async function check(run: ChaosRun): Promise<void> {
   await checkRows(run)
   await checkHistory(run)
   checkAttempts(run)
-  for (const client of run.clients) {
+  checkScheduled(run)
+  checkAnonymous(run)
+  for (const client of [...run.clients, ...run.listeners]) {
     checkAnswers(run, client)
     checkOrder(run, client)
     for (const topic of run.topics) checkStream(run, client, topic)
   }
+  for (const { sid, lives } of run.visitors) if (lives) run.truth.wrong(`${sid} still waits`)
   await checkLists(run)
   checkNews(run)
   checkPresence(run)
@@ -74,14 +78,13 @@ async function checkRows({ world, truth }: ChaosRun): Promise<void> {
 async function checkHistory({ world, truth, topics }: ChaosRun): Promise<void> {
   for (const topic of topics) {
     const messages = truth.messages(topic)
-    const deleted = truth.deleted.get(topic)
     for (const node of world.living) {
       const { rows } = node.partition(world.groupOf(topic).id)
       const most = { limit: 100_000 }
       const found = await rows.ascending(entityKey(topic), 1, messages.size + 2, most)
       const seqs = new Set(found.messages.map(({ seq }) => seq))
       for (const seq of messages.keys()) {
-        if (!seqs.has(seq) && deleted?.has(seq) !== true) {
+        if (!seqs.has(seq) && !truth.isDeleted('', topic, seq)) {
           truth.wrong(`node ${node.index} has no ${seq} of ${topic}`)
         }
       }
@@ -98,6 +101,17 @@ function checkAttempts({ truth, topics }: ChaosRun): void {
       else if (attempt.refused >= attempt.tries) {
         truth.wrong(`${content} was refused ${attempt.tries} times and is ${seq} of ${topic}`)
       }
+    }
+  }
+}
+
+/** What was accepted for later has been sent, unless its author's rights were touched. */
+function checkScheduled({ clients, truth }: ChaosRun): void {
+  for (const { uid, sent } of clients) {
+    for (const { id, topic, command, code } of sent) {
+      if (command.kind !== 'pub' || command.sendAt === undefined || code !== 202) continue
+      if (!truth.isStored(command.content) && !truth.leavers.has(`${uid} ${topic}`))
+        truth.wrong(`${id} was scheduled, and never sent`)
     }
   }
 }
@@ -124,6 +138,7 @@ function checkOrder({ truth, topics }: ChaosRun, client: ChaosClient): void {
     for (const { id, topic: to, command, code, seq } of client.sent) {
       if (to !== topic || command.kind !== 'pub' || command.producer !== '' || code !== 202)
         continue
+      if (command.sendAt !== undefined) continue
       if (seq <= last) truth.wrong(`${id} is ${seq} of ${topic}, sent after what became ${last}`)
       last = seq
     }

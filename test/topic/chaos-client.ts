@@ -79,11 +79,14 @@ export class ChaosClient implements Principal, Subscriber {
   readonly isBackground = false
   /** It asks for history: what is live among its messages cannot be told. */
   historic = false
+  asChan = false
   readonly #world: ChaosWorld
   readonly #oracle: Oracle
   readonly #topics = new Map<string, TopicName>()
   /** Requests behind a barrier, as in the queue of a real session (session/request-queue.ts). */
   readonly #waiting: (() => void)[] = []
+  /** Topic and seq of the messages that it was told are deleted. Apps would keep one that came afterwards. */
+  readonly #deleted = new Set<string>()
   #isBarred = false
   #next = 1
 
@@ -132,7 +135,7 @@ export class ChaosClient implements Principal, Subscriber {
     cursor?: number,
   ): Sent {
     const id = `${this.sid}-${this.#next++}`
-    const said = clientTopicName(topic, this.uid)
+    const said = clientTopicName(topic, this.uid, this.asChan)
     this.#topics.set(said, topic)
     const sent: Sent = {
       id,
@@ -169,7 +172,7 @@ export class ChaosClient implements Principal, Subscriber {
     const bars = isBarrier(command)
     if (bars) this.#isBarred = true
     this.#oracle.note(() => `${id} on ${this.node.index} ${topic} ${JSON.stringify(command)}`)
-    this.node.hub.request(this, { id, said, topic, asChan: false, command, cursor }, () => {
+    this.node.hub.request(this, { id, said, topic, asChan: this.asChan, command, cursor }, () => {
       sent.done++
       sent.doneAt = time.monotonic()
       if (sent.done > 1) this.#oracle.wrong(`${id} ${command.kind} was done ${sent.done} times`)
@@ -181,6 +184,12 @@ export class ChaosClient implements Principal, Subscriber {
   leaveForGood(): void {
     this.gone = true
     if (this.node.up) this.node.hub.forget(this.sid)
+  }
+
+  /** Its node has no room for its answers, and closes it. */
+  tooSlow(): void {
+    this.#world.time.soon(() => this.leaveForGood())
+    this.gone = true
   }
 
   /** What is kept is told later by the session; here it makes no difference. */
@@ -204,6 +213,7 @@ export class ChaosClient implements Principal, Subscriber {
     else if (meta !== undefined) this.#meta(meta)
     else if (data !== undefined) this.#data(data)
     else if (info !== undefined) this.#info(info)
+    else if (pres?.what === 'del' && pres.topic !== 'me') this.#deletion(pres)
     else if (pres?.what === 'msg' && pres.topic === 'me') {
       this.news.set(pres.src, Math.max(this.news.get(pres.src) ?? 0, pres.seq))
     } else if (pres?.what === 'on' || pres?.what === 'off') {
@@ -239,7 +249,8 @@ export class ChaosClient implements Principal, Subscriber {
 
   #follow(sent: Sent): void {
     const { command, topic, code } = sent
-    if (command.kind === 'pub' && code === 202) this.#oracle.accepted(sent)
+    if (command.kind === 'pub' && code === 202 && command.sendAt === undefined)
+      this.#oracle.accepted(sent)
     const stay = this.stay(topic)
     if (command.kind === 'leave' && code >= 500 && stay !== undefined) stay.doubtful = true
     if (command.kind === 'leave' && (code < 300 || code === 304)) this.#end(topic)
@@ -276,10 +287,21 @@ export class ChaosClient implements Principal, Subscriber {
     if (meta.desc !== undefined && stay?.opener === sent.id) stay.from ??= meta.desc.seq ?? 0
   }
 
+  #deletion({ topic, delseq }: any): void {
+    for (const { low, hi = low + 1 } of delseq)
+      for (let seq = low; seq < hi; seq++) this.#deleted.add(`${topic} ${seq}`)
+  }
+
   #data(data: any): void {
     const topic = this.#topics.get(data.topic)
     if (topic === undefined) return this.#oracle.wrong(`${this.sid}: data of ${data.topic}`)
     this.#oracle.data(this, topic, data.seq, data.content)
+    // Whoever becomes a member anew has deleted nothing.
+    if (
+      this.#deleted.has(`${data.topic} ${data.seq}`) &&
+      !this.#oracle.leavers.has(`${this.uid} ${topic}`)
+    )
+      this.#oracle.wrong(`${this.sid} got ${data.seq} of ${topic} after its deletion`)
     if (this.historic) return
     if (this.isSlow) this.#oracle.wrong(`${this.sid} is slow and got ${data.seq} of ${topic}`)
     const stay = this.stay(topic)

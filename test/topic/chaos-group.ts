@@ -34,6 +34,8 @@ export class ChaosGroup {
   log: Entry[] = []
   committed = 0
   stalled = false
+  /** The further time that it takes to confirm a read, ms. */
+  readLag = 0
   readonly replicas = new Map<NodeIndex, Replica>()
   /** Told of every entry when it commits. */
   onCommit: (group: number, entry: Entry) => void = () => {}
@@ -119,7 +121,7 @@ export class ChaosGroup {
     const read = { index: this.committed, confirmed: false, done }
     replica.reads.push(read)
     const isLost = !this.calm && this.#dice.chance(5)
-    this.#time.after(this.#delay(20), () => {
+    this.#time.after(this.readLag + this.#delay(20), () => {
       if (!replica.alive() || !replica.reads.includes(read)) return
       if (isLost) return this.#drop(replica, read)
       if (this.leader === replica) {

@@ -2,6 +2,7 @@ import type { Command, SetSub } from '../../src/chat/command.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import type { ChaosClient } from './chaos-client.ts'
+import { deleteSome, send } from './chaos-publishes.ts'
 import type { ChaosRun } from './chaos-run.ts'
 import type { Dice } from './chaos-time.ts'
 
@@ -108,4 +109,29 @@ export function overtake(run: ChaosRun, dice: Dice): void {
   world.time.after(400, () => {
     if (client.lives) client.send(topic, { kind: 'sub', get: { what: ['desc'] } })
   })
+}
+
+/** A node misses a message and waits long for it. Meanwhile more messages, deletions and changes of rights gather there. */
+export function pileUp(run: ChaosRun, dice: Dice): void {
+  const turn = ownersTurn(run, dice)
+  if (turn === undefined) return
+  const [owner, topic, user] = turn
+  const { world } = run
+  const group = world.groupOf(topic)
+  const client = run.living.find((c) => c.uid === user && c.node.index !== group.lead)
+  if (client === undefined) return
+  run.note(`pile up ${topic} at ${client.node.index}`)
+  group.readLag = 100 + dice.below(500)
+  world.time.after(600, () => (group.readLag = 0))
+  world.links.break(group.lead, client.node.index)
+  const write = (): void => send(run, owner, topic, run.body(), '', 0, false)
+  const give = (mode: string) => () =>
+    change(run, owner, topic, { kind: 'set', sub: { user, mode } })
+  const moves = [write, write, write, write, write, write, write, write]
+  moves.push(give(dice.pick([unread, 'N'])), give('JRWPS'))
+  moves.push(() => deleteSome(run, dice, dice.pick([owner, client]), topic))
+  moves.push(() => client.send(topic, { kind: 'sub', get: { what: ['desc'] } }))
+  write()
+  for (let at = 0; at < 600; at += 1 + dice.below(50))
+    world.time.after(at, () => owner.lives && client.lives && dice.pick(moves)())
 }

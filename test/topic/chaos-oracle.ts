@@ -1,3 +1,4 @@
+import { editedBy } from '../../src/chat/edits.ts'
 import { decodeMember } from '../../src/chat/member.ts'
 import { decodeMessage } from '../../src/chat/message-row.ts'
 import type { StoredMessage } from '../../src/chat/message-row.ts'
@@ -98,10 +99,21 @@ export class Truth implements Oracle {
   isOwed({ uid, sid }: ChaosClient, topic: TopicName, seq: number, end = Infinity): boolean {
     const message = this.messages(topic).get(seq)
     const isOwn = message?.noecho === true && message.producer === sid
-    const isGone =
+    return !isOwn && !this.isDeleted(uid, topic, seq) && seq > this.readsFrom(uid, topic, end)
+  }
+
+  /** True if somebody has asked for a deletion that would hide the message from this user, or from all. Edits go with their message. */
+  isDeleted(uid: UserId | '', topic: TopicName, seq: number): boolean {
+    const edited = editedBy(this.messages(topic).get(seq)?.head ?? null) ?? 0
+    return (
       this.deleted.get(topic)?.has(seq) === true ||
-      this.hidden.get(`${uid} ${topic}`)?.has(seq) === true
-    return !isOwn && !isGone && seq > this.readsFrom(uid, topic, end)
+      this.hidden.get(`${uid} ${topic}`)?.has(seq) === true ||
+      (edited > 0 && edited < seq && this.isDeleted(uid, topic, edited))
+    )
+  }
+
+  isStored(content: string): boolean {
+    return this.#stored.has(content)
   }
 
   /** True if the user was there for a while without the right to read. */

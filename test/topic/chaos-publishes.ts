@@ -35,10 +35,37 @@ export function send(
   noecho: boolean,
   then: (code: number) => void = () => {},
 ): void {
-  const attempt = run.truth.attempt(topic, body)
-  client.send(topic, pub(body, producer, n, noecho), (code) => {
-    // 4xx and 503 say that it certainly did not happen.
-    if (code === 503 || (code >= 400 && code < 500)) attempt.refused++
+  attempt(run, client, topic, pub(body, producer, n, noecho), then)
+}
+
+/** An edit between two other messages. In a channel the owner must first look up who has written the original. */
+export function edit(run: ChaosRun, dice: Dice): void {
+  const [client, topic] = run.attached(dice)
+  const seq = run.truth.messages(topic).size - dice.below(10)
+  if (client === undefined || seq < 1) return
+  for (const head of [null, `{"replace":":${seq}"}`, null])
+    attempt(run, client, topic, { ...pub(run.body(), '', 0, false), head })
+}
+
+export function schedule(run: ChaosRun, dice: Dice): void {
+  const [client, topic] = run.attached(dice)
+  if (client === undefined) return
+  const sendAt = run.world.time.now() + dice.below(2_000)
+  const idempotencyKey = { key: `${run.truth.attempts.size}`.padStart(16, '0'), request: 1 }
+  attempt(run, client, topic, { ...pub(run.body(), '', 0, false), sendAt, idempotencyKey })
+}
+
+function attempt(
+  run: ChaosRun,
+  client: ChaosClient,
+  topic: TopicName,
+  command: PubCommand,
+  then: (code: number) => void = () => {},
+): void {
+  const tries = run.truth.attempt(topic, JSON.parse(command.content))
+  client.send(topic, command, (code) => {
+    // 4xx, 503 and 507 say that it certainly did not happen.
+    if (code === 503 || code === 507 || (code >= 400 && code < 500)) tries.refused++
     then(code)
   })
 }
@@ -86,4 +113,20 @@ export class Producer {
 
 export function produce(run: ChaosRun, dice: Dice): void {
   if (run.producers.length > 0) dice.pick(run.producers).step(run, dice)
+}
+
+export function deleteSome(run: ChaosRun, dice: Dice, client: ChaosClient, topic: TopicName): void {
+  const top = run.truth.messages(topic).size
+  if (top === 0) return
+  // The newest may still be on their way to some sessions.
+  const low = run.isCramped ? Math.max(1, top - dice.below(8)) : 1 + dice.below(top)
+  const hi = low + 1 + dice.below(3)
+  const hard = dice.chance(50)
+  const deleted = run.truth.deleted.get(topic) ?? new Set()
+  if (hard) for (let seq = low; seq < hi; seq++) deleted.add(seq)
+  run.truth.deleted.set(topic, deleted)
+  const own = run.truth.hidden.get(`${client.uid} ${topic}`) ?? new Set()
+  for (let seq = low; seq < hi; seq++) own.add(seq)
+  run.truth.hidden.set(`${client.uid} ${topic}`, own)
+  client.send(topic, { kind: 'del', what: 'msg', delseq: [{ low, hi }], hard })
 }

@@ -1,9 +1,9 @@
-import type { Command } from '../../src/chat/command.ts'
 import { grpTopic, kindOf, p2pName, p2pUsers } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
-import { actions, arrive } from './chaos-actions.ts'
+import { actions, arrive, crampedActions } from './chaos-actions.ts'
+import { checkNothingIsHeld, drawBounds, drawPadding, shortages } from './chaos-bounds.ts'
 import { check, checkNobodyWaits } from './chaos-check.ts'
 import { ChaosClient } from './chaos-client.ts'
 import { faults } from './chaos-faults.ts'
@@ -15,13 +15,18 @@ import { Dice } from './chaos-time.ts'
 import { ChaosWorld } from './chaos-world.ts'
 import type { ChaosNode } from './chaos-world.ts'
 
-const totalWeight = actions.reduce((sum, [weight]) => sum + weight, 0)
-
 /** One seed: builds a world, lets clients and faults loose on it, heals it, and checks. */
 export class ChaosRun {
   readonly world: ChaosWorld
   readonly truth = new Truth()
   readonly clients: ChaosClient[] = []
+  /** Sessions that do one thing and go. No other action uses them. */
+  readonly visitors: ChaosClient[] = []
+  /** Sessions of `channelReader`, who is not among `uids`. */
+  readonly listeners: ChaosClient[] = []
+  readonly channelReader = userIdFromBigInt(2_000n)
+  /** One of `groups`. */
+  readonly channel: TopicName | undefined
   readonly uids: readonly UserId[]
   readonly groups: readonly TopicName[]
   readonly topics: readonly TopicName[]
@@ -31,21 +36,26 @@ export class ChaosRun {
   readonly readers = new Set<string>()
   /** So many sessions at most come by themselves; with few, a node may have a topic's only one. */
   readonly crowd: number
+  /** Nodes have little memory, some messages are large, and clients page through history. */
+  readonly isCramped: boolean
   readonly #dice: Dice
   #bodies = 0
   trace = false
 
-  constructor(seed: number) {
+  constructor(seed: number, isCramped = false) {
+    this.isCramped = isCramped
     this.#dice = new Dice(seed)
     const dice = this.#dice
     this.crowd = dice.chance(40) ? 3 : 12
     this.world = new ChaosWorld(2 + dice.below(3), new Dice(dice.below(2 ** 30)))
+    if (isCramped) this.world.bounds = drawBounds(dice)
     for (const group of this.world.groups)
       group.onCommit = (id, entry) => this.truth.committed(id, entry)
     this.uids = Array.from({ length: 2 + dice.below(4) }, (_, i) =>
       userIdFromBigInt(BigInt(1_000 + i * 7)),
     )
     this.groups = Array.from({ length: 1 + dice.below(3) }, (_, i) => grpTopic(77, 80 + i))
+    this.channel = isCramped && dice.chance(50) ? this.groups[0] : undefined
     this.topics = [...this.groups, p2pName(this.uids[0]!, this.uids[1]!)]
     this.truth.note = (line) => {
       if (this.trace) this.note(line())
@@ -56,7 +66,9 @@ export class ChaosRun {
   async play(): Promise<readonly string[]> {
     const dice = this.#dice
     await this.#begin()
-    const chosen = Object.values(faults).filter(() => dice.chance(50))
+    const chosen = [...Object.values(faults), ...(this.isCramped ? shortages : [])].filter(() =>
+      dice.chance(50),
+    )
     const gap = 5 + dice.below(60)
     const often = 3 + dice.below(15)
     for (let move = 0; move < 160; move++) {
@@ -64,13 +76,14 @@ export class ChaosRun {
       if (chosen.length > 0 && dice.chance(often)) dice.pick(chosen)(this, dice)
       await this.world.time.run(dice.below(gap))
     }
-    if (dice.chance(50)) await this.#settleWithOldOwners(dice.pick(this.uids))
+    if (this.isCramped || dice.chance(50)) await this.#settleWithOldOwners(dice.pick(this.uids))
     this.note('heal')
     await this.world.heal()
     for (const client of this.living) client.ease()
     await this.world.time.run(5_500)
     await this.#probe()
     await check(this)
+    checkNothingIsHeld(this)
     await checkReading(this, dice)
     return this.truth.wrongs
   }
@@ -100,11 +113,15 @@ export class ChaosRun {
     await world.time.run(5_000)
     checkNobodyWaits(this)
     checkNoGhosts(this)
+    checkNothingIsHeld(this)
     return this.truth.wrongs
   }
 
   readonly note = (line: string): void => {
-    if (this.trace) console.log(`${Math.round(this.world.time.monotonic() - 1.8e12)} ${line}`)
+    if (this.trace)
+      console.log(
+        `${Math.round(this.world.time.monotonic() - 1.8e12)} ${line}`.replaceAll(/\.{9,}/g, '…'),
+      )
   }
 
   get living(): ChaosClient[] {
@@ -115,8 +132,8 @@ export class ChaosRun {
     return this.topics.filter((topic) => kindOf(topic) === 'grp' || p2pUsers(topic).includes(uid))
   }
 
-  body(): string {
-    return `b${++this.#bodies}`
+  body(mayBeLarge = this.isCramped): string {
+    return `b${++this.#bodies}${mayBeLarge ? drawPadding(this.#dice) : ''}`
   }
 
   client(uid: UserId, node: ChaosNode): ChaosClient {
@@ -134,8 +151,9 @@ export class ChaosRun {
 
   #act(dice: Dice): void {
     if (this.living.length === 0) return arrive(this, dice)
-    let at = dice.below(totalWeight)
-    for (const [weight, action] of actions) {
+    const all = this.isCramped ? crampedActions : actions
+    let at = dice.below(all.reduce((sum, [weight]) => sum + weight, 0))
+    for (const [weight, action] of all) {
       at -= weight
       if (at < 0) return action(this, dice)
     }
@@ -150,10 +168,14 @@ export class ChaosRun {
     for (const group of world.groups) group.elect(1 + dice.below(world.count))
     await world.time.run(300)
     for (const [i, uid] of this.uids.entries()) this.#account(uid, `user${i}`)
+    if (this.channel !== undefined) this.#account(this.channelReader, 'reader')
     await world.time.run(200)
     const owner = this.client(this.uids[0]!, world.nodes.get(1)!)
     for (const topic of this.groups) {
-      owner.send(topic, { kind: 'sub', create: 'grp', get: { what: ['desc'] } } as Command)
+      const create = topic === this.channel ? 'chn' : 'grp'
+      owner.send(topic, { kind: 'sub', create, get: { what: ['desc'] } })
+      for (const user of create === 'chn' ? this.uids.slice(1) : [])
+        owner.send(topic, { kind: 'set', sub: { user, mode: 'JRWPS' } })
       this.producers.push(new Producer(`P${topic}`, dice.pick(this.uids), topic))
     }
     await world.time.run(200)
@@ -209,7 +231,7 @@ export class ChaosRun {
       }
       await world.time.run(100)
       for (const topic of this.topicsOf(client.uid)) {
-        send(this, client, topic, this.body(), '', 0, false, (code) => {
+        send(this, client, topic, this.body(false), '', 0, false, (code) => {
           if (code !== 202) truth.wrong(`after all: node ${node.index} is told ${code} in ${topic}`)
         })
       }

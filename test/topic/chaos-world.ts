@@ -1,10 +1,12 @@
 import type { NodeIndex } from '../../src/ids/node-index.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
+import { partitionMemory } from '../../src/partition/entity-memory.ts'
+import type { PartitionMemoryBounds } from '../../src/partition/entity-memory.ts'
 import { Partition } from '../../src/partition/partition.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { distrustStore } from '../../src/placement/lost-tail.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
-import type { Logger } from '../../src/ports.ts'
+import type { Logger, Metrics } from '../../src/ports.ts'
 import type { Log } from '../../src/store/log.ts'
 import type { Hub } from '../../src/edge/hub.ts'
 import { TopicLayer } from '../../src/node/topic-layer.ts'
@@ -17,7 +19,6 @@ import type { LinkEnd } from './chaos-links.ts'
 import { SlowStore } from './chaos-store.ts'
 import { ChaosTime, Dice } from './chaos-time.ts'
 import { LeakyStore } from '../group/leaky-store.ts'
-import { ampleMemory } from '../partition/memory.ts'
 
 export const partitions = 4
 
@@ -36,6 +37,17 @@ export const chatLimits = {
   p2pDelete: true,
 }
 
+export interface ChaosBounds extends PartitionMemoryBounds {
+  readonly longAnswerBytes: number
+}
+
+/** More than a run fills. */
+export const ampleBounds: ChaosBounds = {
+  entityBytes: 2 ** 26,
+  uncommittedBytes: 2 ** 26,
+  longAnswerBytes: Infinity,
+}
+
 /** Real hubs and partitions over links, logs and stores that misbehave as the seed says. */
 export class ChaosWorld {
   readonly time = new ChaosTime()
@@ -47,6 +59,8 @@ export class ChaosWorld {
   readonly complaints: string[] = []
   /** Of nodes. It gives each its boot id. */
   starts = 0
+  /** Of the nodes that start from now on. */
+  bounds = ampleBounds
   readonly #dice: Dice
 
   constructor(count: number, dice: Dice, limits = chatLimits) {
@@ -122,14 +136,17 @@ export class ChaosWorld {
     this.links.calm = true
     for (const group of this.groups) {
       group.stalled = false
+      group.readLag = 0
       group.calm = true
       group.commit()
       for (const replica of group.replicas.values()) replica.transferring = false
     }
     for (let i = 1; i <= this.count; i++) if (this.nodes.get(i)?.up !== true) await this.boot(i)
-    for (const { store } of this.living) {
-      store.lag = 0
-      store.calm = true
+    for (const node of this.living) {
+      node.store.lag = 0
+      node.store.calm = true
+      node.waitingBytes = 0
+      node.mayGrow = true
     }
   }
 }
@@ -141,6 +158,14 @@ export class ChaosNode implements LinkEnd {
   readonly owner: TopicOwner
   readonly store: SlowStore
   up = true
+  /** What each of its links seems to hold. */
+  waitingBytes = 0
+  mayGrow = true
+  readonly gauges = new Map<string, number>()
+  readonly #metrics: Metrics = {
+    ...noMetrics,
+    gauge: (name) => ({ set: (value) => this.gauges.set(name, value) }),
+  }
   /** For each group: the entry behind which its log begins here. The rows up to there are synced. */
   markers = new Map<number, number>()
   readonly reaches = new Set<NodeIndex>()
@@ -160,12 +185,13 @@ export class ChaosNode implements LinkEnd {
       partitions,
       post: (to, m) => this.up && links.post(this, to, m),
       nodes: () => Array.from({ length: world.count }, (_, i) => i + 1).filter((i) => i !== index),
-      waitingBytes: () => 0,
-      mayGrow: () => true,
+      waitingBytes: () => this.waitingBytes,
+      mayGrow: () => this.mayGrow,
       clock: time,
       timers,
       logger: complaining(world.complaints, index),
-      metrics: noMetrics,
+      metrics: this.#metrics,
+      longAnswerBytes: world.bounds.longAnswerBytes,
       presenceGraceMs: 1_000,
       loginLeaseMs: 10_000,
     })
@@ -174,8 +200,10 @@ export class ChaosNode implements LinkEnd {
   }
 
   async open(): Promise<void> {
-    const { groups, time, complaints, limits } = this.#world
+    const { groups, time, complaints, limits, bounds } = this.#world
     const timers = time.scope(this.alive)
+    const memory = () => partitionMemory(bounds, this.#metrics, { clock: time, timers })
+    const shared = bounds === ampleBounds ? null : memory()
     if (this.store.rows.doubtful) await this.#distrust()
     for (const group of groups) {
       const applied = await PartitionRows.readApplied(group.id, this.store)
@@ -194,7 +222,7 @@ export class ChaosNode implements LinkEnd {
         clock: time,
         logger: complaining(complaints, this.index),
         metrics: noMetrics,
-        memory: ampleMemory(time, timers),
+        memory: shared ?? memory(),
         limits,
         listener: this.owner,
         carry: (target, messages, done) => this.hub.carry(group.id, target, messages, done),

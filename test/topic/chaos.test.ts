@@ -4,9 +4,9 @@ import { ChaosRun } from './chaos-run.ts'
 /** `CHAOS_SEED=n` plays one seed and says what happens; `CHAOS_SEEDS=a-b` plays others. */
 const { CHAOS_SEED, CHAOS_SEEDS } = process.env
 
-function seeds(): number[] {
+function seeds(last = 40): number[] {
   if (CHAOS_SEED !== undefined) return [Number(CHAOS_SEED)]
-  const [from = 1, to = 40] = (CHAOS_SEEDS ?? '').split('-').filter(Boolean).map(Number)
+  const [from = 1, to = last] = (CHAOS_SEEDS ?? '').split('-').filter(Boolean).map(Number)
   return Array.from({ length: to - from + 1 }, (_, i) => from + i)
 }
 
@@ -25,3 +25,15 @@ test('a second after a short fault nobody waits for an answer or a message', asy
     expect(await run.playBursts(), `seed ${seed}`).toEqual([])
   }
 }, 600_000)
+
+test.for(['play', 'playBursts'] as const)(
+  'cramped: the same holds with little memory and large messages: %s',
+  { timeout: 600_000 },
+  async (play) => {
+    for (const seed of seeds(play === 'play' ? 3 : 1)) {
+      const run = new ChaosRun(seed, true)
+      run.trace = CHAOS_SEED !== undefined
+      expect(await run[play](), `seed ${seed}`).toEqual([])
+    }
+  },
+)
