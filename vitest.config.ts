@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { patched } from './jepsen-lite/planted/patch.ts'
+import { smallBounds } from './test/small-bounds.ts'
 
 /** Tests that plant bugs in the source. */
 const withMutants = 'test/**/mutants.test.ts'
@@ -52,6 +53,7 @@ const patchedSource = {
 } as const
 
 export default defineConfig({
+  plugins: 'SMALL_BOUNDS' in process.env ? [smallBounds] : [],
   test: {
     testTimeout: 60_000,
     hookTimeout: 60_000,
