@@ -304,6 +304,7 @@ export function becomeFollower(core: Core, term: Term, lead: RaftId): void {
 
 function becomeLeader(core: Core): void {
   assert(core.role === 'candidate', 'RAFT-13', { role: core.role })
+  const { votes, electionElapsed, config } = core
   core.hasteLeft = core.termsVoted = 0
   reset(core, core.term)
   core.role = 'leader'
@@ -317,6 +318,9 @@ function becomeLeader(core: Core): void {
   own.becomeReplicate()
   own.recentActive = true
   own.acknowledge(core.log.stable)
+  // If the votes were slow, the first answers may come after the first check of the quorum. So the votes count for it.
+  if (electionElapsed > config.electionTick / 2)
+    for (const peer of leader.peers) peer.recentActive ||= votes.get(peer.id) === true
   // A leader cannot commit entries of older terms by themselves. This empty entry commits them with
   // it (paper 5.4.2, 8).
   appendOwn(core, 'normal', noData)

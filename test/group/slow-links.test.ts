@@ -12,6 +12,7 @@ afterEach(() => {
 test.for([
   [300, 50],
   [600, 100],
+  [650, 50],
 ])('round trips of %i ms, ticks of %i ms: a leader comes, stays and is replaced', async (ms) => {
   const [rttMs = 0, tickMs = 0] = ms
   cluster = await Cluster.start({ group: { tickMs } })

@@ -152,3 +152,17 @@ test('who is asked to campaign before it has applied a change of members still d
   member.raft.appliedTo(1)
   expect(ticksToStand(member)).toBeLessThanOrEqual(3)
 })
+
+test.for([
+  [6, 12],
+  [7, 24],
+])('a leader whose votes took %i ticks waits %i for its first answers', ([took = 0, waits]) => {
+  const member = follower(1)
+  ticksToStand(member)
+  give(member, message('pre-vote-response', { from: 3, to: 2, term: 2 }))
+  for (let i = 0; i < took; i++) member.raft.tick()
+  give(member, message('vote-response', { from: 3, to: 2, term: 2 }))
+  let ticks = 0
+  for (; member.raft.status().role === 'leader'; ticks++) member.raft.tick()
+  expect(ticks).toBe(waits)
+})
