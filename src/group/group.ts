@@ -210,9 +210,9 @@ export class Group {
 
   // --- called by the host ---
 
-  /** Returns true, now and then, if the log does not answer. All groups share it. */
-  tick(): boolean {
-    if (!this.isMuted) this.#raft.tick()
+  /** Returns true, now and then, if the log does not answer. All groups share it. `isHeld`: see backlogs.ts. */
+  tick(isHeld = false): boolean {
+    if (!this.isMuted && !isHeld) this.#raft.tick()
     this.#reads.tick()
     this.#commitWatch.tick(this.isLeader)
     // Most ticks of most groups only count. Those cost no turn.

@@ -14,6 +14,8 @@ export interface PeerPort {
    * Heartbeats of many groups to one node, or answers to them, in one frame. All are of one kind.
    */
   postHeartbeats(to: RaftId, beats: readonly GroupMessage[]): void
-  /** One heartbeat for all quiescent groups (quiescence.ts). */
+  /** The heartbeat of this node, which counts for all quiescent groups (quiescence.ts). */
   postNodeHeartbeat(to: RaftId, heartbeat: NodeHeartbeat): void
+  /** Grows while bytes of a node that is up arrive, also within a message (backlogs.ts). Missing: it never does. */
+  bytesFrom?(node: RaftId): number
 }

@@ -1,11 +1,13 @@
 import { sometimes } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Clock } from '../ports.ts'
+import { members } from '../raft/confchange.ts'
 import type { Index, RaftId } from '../raft/entry.ts'
 import { none } from '../raft/entry.ts'
 import { message } from '../raft/message.ts'
 import type { Message } from '../raft/message.ts'
 import type { LedQuietly, NodeHeartbeat } from '../wire/node-heartbeat.ts'
+import { Backlogs } from './backlogs.ts'
 import type { Group } from './group.ts'
 import type { GroupOptions } from './group-options.ts'
 import { confirmsRead } from './message-rules.ts'
@@ -33,7 +35,7 @@ export interface QuiescenceDeps {
   readonly clock: Clock
   readonly options: Pick<GroupOptions, 'tickMs' | 'electionTick' | 'heartbeatTick'>
   readonly groups: ReadonlyMap<GroupId, Group>
-  readonly peers: Pick<PeerPort, 'postNodeHeartbeat'>
+  readonly peers: Omit<PeerPort, 'post'>
   /** A number that this node has not used before, not even in an earlier run; each is larger than the last. */
   readonly nextNumber: () => number
   /** Ticks of this node until now (ticker.ts). */
@@ -50,6 +52,7 @@ export interface QuiescenceDeps {
 export class Quiescence {
   /** Ticks between two heartbeats of this node. Two fit into the shortest election timeout. */
   readonly heartbeatTicks: number
+  readonly backlogs: Backlogs
   readonly #deps: QuiescenceDeps
   readonly #pairs = new Map<RaftId, Pair>()
   /** Quiescent groups that follow, with the tick in which the node of their leader was heard last. */
@@ -60,12 +63,15 @@ export class Quiescence {
   readonly #ends = new Map<Group, Index>()
   /** The tick in which groups are looked at next. */
   #lookAt = 0
+  /** At the last look this node was a member of some group. */
+  #isMember = false
   /** When the last heartbeats were sent, monotonic ms. */
   #sentAt = -Infinity
 
   constructor(deps: QuiescenceDeps) {
     this.#deps = deps
     this.heartbeatTicks = Math.floor((deps.options.electionTick - 1) / 2)
+    this.backlogs = new Backlogs(deps, this.heartbeatTicks)
   }
 
   /**
@@ -84,11 +90,13 @@ export class Quiescence {
       if (pair.led.size > 0 && pair.confirmedAt <= confirmed) this.#giveUp(node, pair)
     }
     this.#watchReads(now)
+    this.backlogs.tick(now)
     // Otherwise leaders send heartbeats as seldom.
     if (this.heartbeatTicks <= options.heartbeatTick) return false
     if (now >= this.#lookAt) {
       this.#lookAt = now + options.electionTick
       this.#look()
+      this.#isMember = isMemberOfAny(this.#deps)
     }
     // By the clock: a node that comes late to its ticks must not be silent for longer than that.
     const sinceSent = clock.monotonic() - this.#sentAt
@@ -101,6 +109,7 @@ export class Quiescence {
   /** Takes the heartbeat of another node. */
   receive(from: RaftId, { confirms, list, groups }: NodeHeartbeat): void {
     const pair = this.#pair(from)
+    this.backlogs.heard(from)
     if (confirms !== 0 && confirms <= pair.sent) this.#confirmed(pair, confirms)
     if (groups.length > 0) pair.theirs = { list, groups }
     if (list === 0 || list !== pair.theirs.list) return
@@ -147,6 +156,7 @@ export class Quiescence {
     const pair = this.#pairs.get(node)
     if (pair !== undefined) this.#giveUp(node, pair)
     this.#pairs.delete(node)
+    this.backlogs.linkDown(node)
     for (const group of this.#heardAt.keys()) if (group.lead === node) this.wake(group)
   }
 
@@ -192,9 +202,11 @@ export class Quiescence {
       const last = group.log.lastIndex()
       const isCalm = this.#ends.get(group) === last && this.#isCalm(group)
       this.#ends.set(group, last)
+      const followers = this.#followers(group)
+      for (const node of followers) this.#pair(node) // from now on it gets the heartbeats of this node
       if (!isCalm) this.#withdraw(group)
       else {
-        for (const node of this.#followers(group)) this.#list(node, group)
+        for (const node of followers) this.#list(node, group)
         this.#settle(group)
       }
     }
@@ -231,7 +243,8 @@ export class Quiescence {
       pair.sent = pair.led.size === 0 ? 0 : this.#deps.nextNumber()
       for (const [group, list] of pair.led) if (list === 0) pair.led.set(group, pair.sent)
     }
-    if (pair.sent === 0 && toConfirm === 0) return
+    // A member sends one also if it has nothing to say, because one that is overdue shows a backlog.
+    if (pair.sent === 0 && toConfirm === 0 && !this.#isMember) return
     pair.toConfirm = 0
     const groups = isChanged ? [...pair.led.keys()].map(ledQuietly) : []
     this.#deps.peers.postNodeHeartbeat(node, { confirms: toConfirm, list: pair.sent, groups })
@@ -291,6 +304,10 @@ export class Quiescence {
     const nodes = Object.keys(group.status().progress).map(Number)
     return nodes.filter((node) => node !== this.#deps.node)
   }
+}
+
+function isMemberOfAny({ node, groups }: QuiescenceDeps): boolean {
+  return [...groups.values()].some((group) => members(group.status().config).includes(node))
 }
 
 /** All of the log is committed and applied here, and nothing is under way. */

@@ -32,6 +32,10 @@ export class RaftLinks implements PeerPort {
     this.#peers().post(to, encodeNodeHeartbeat(heartbeat))
   }
 
+  bytesFrom(node: RaftId): number {
+    return this.#peers().bytesFrom(node)
+  }
+
   /** Reads the Raft messages in a message of one of `kinds`. */
   static read(m: PeerMessage): readonly GroupMessage[] {
     if (m[0] !== peerKinds.raft) return decodeHeartbeats(m) ?? []

@@ -50,6 +50,11 @@ export class Peer {
     return this.#isUp
   }
 
+  /** Bytes that the connection from the node has brought. 0 while the node is down. */
+  get bytesHeard(): number {
+    return this.#isUp ? (this.#incoming?.socket.bytesHeard ?? 0) : 0
+  }
+
   /** See PeerLink.post. Also returns false while the node counts as down. */
   post(message: PeerMessage): boolean {
     return this.#isUp && this.link.post(message)

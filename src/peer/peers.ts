@@ -176,9 +176,7 @@ export class Peers {
     return (this.#server?.address() as AddressInfo | null)?.port ?? 0
   }
 
-  /**
-   * The list of members has changed: connects to new ones, and closes links to those that are gone.
-   */
+  /** The list of members has changed: connects to new ones, and closes links to those that are gone. */
   refresh(): void {
     if (this.#isClosed) return
     const members = this.#members()
@@ -262,6 +260,10 @@ export class Peers {
 
   isSlow(node: NodeIndex): boolean {
     return this.#peers.get(node)?.link.isSlow === true
+  }
+
+  bytesFrom(node: NodeIndex): number {
+    return this.#peers.get(node)?.bytesHeard ?? 0
   }
 
   /** Bytes that wait for the node. */
@@ -389,9 +391,7 @@ export class Peers {
   }
 
   #countUp(): void {
-    let count = 0
-    for (const peer of this.#peers.values()) if (peer.isUp) count++
-    this.#upGauge.set(count)
+    this.#upGauge.set([...this.#peers.values()].filter((peer) => peer.isUp).length)
   }
 }
 

@@ -21,6 +21,7 @@ import {
 import { decodeNodeHeartbeat, encodeNodeHeartbeat } from '../../src/wire/node-heartbeat.ts'
 import type { PeerMessage } from '../../src/wire/peer-frames.ts'
 import { EventLoop } from './event-loop.ts'
+import { Lines } from './lines.ts'
 import { ListMachine } from './list-machine.ts'
 import { VirtualTime, seeded } from './virtual-time.ts'
 
@@ -75,6 +76,8 @@ export class Cluster {
   isLost: (from: RaftId, to: RaftId, m: Message) => boolean = () => false
   /** How long a frame is on its way, ms. None overtakes another on its link. */
   delayMs: (from: RaftId, to: RaftId, frame: PeerMessage) => number = () => 1
+  /** What each link carries. */
+  readonly lines = new Lines(this.time, (link) => this.cut.has(link))
   /** This node does not know the heartbeats of whole nodes. */
   older: RaftId | null = null
   /** Streams to this node break for their sender at the end. What was sent arrives when it is called for. */
@@ -84,8 +87,6 @@ export class Cluster {
   /** Streams from this node bring nothing more, not even their end. */
   silentFrom: RaftId | null = null
   readonly late: (() => Promise<void>)[] = []
-  /** When the last frame of each link arrives. */
-  readonly #arrivals = new Map<string, number>()
   readonly #options: ClusterOptions
   readonly #groups: readonly number[]
 
@@ -274,17 +275,14 @@ export class Cluster {
       post: (to, group, m: Message) => this.#post(from, to, encodeRaft(group, m), m.kind),
       postHeartbeats: (to, beats) => this.#post(from, to, encodeHeartbeats(beats), 'beats'),
       postNodeHeartbeat: (to, beat) => this.#post(from, to, encodeNodeHeartbeat(beat), 'node'),
+      bytesFrom: (other) => this.lines.brought(`${other}>${from}`),
     }
   }
 
   #post(from: RaftId, to: RaftId, frame: PeerMessage, kind: string): void {
     this.frames.push(`${from}>${to} ${kind}`)
     if (!this.nodes.has(from) || this.cut.has(`${from}>${to}`)) return
-    const now = this.time.monotonic()
-    const before = this.#arrivals.get(`${from}>${to}`) ?? 0
-    const at = Math.max(before, now + this.delayMs(from, to, frame))
-    this.#arrivals.set(`${from}>${to}`, at)
-    this.time.after(at - now, () => {
+    this.lines.send(`${from}>${to}`, frame, this.delayMs(from, to, frame), () => {
       const node = this.nodes.get(to)
       if (node === undefined || !node.isUp || this.cut.has(`${from}>${to}`)) return
       node.loop.message(() => this.#deliver(from, node, frame))

@@ -59,6 +59,17 @@ describe('messages', () => {
     expect(one.got[0]?.message).toBe(self)
   })
 
+  test('count as bytes from their node, until it is down', async () => {
+    const { one, two } = await proxied()
+    const before = two.peers.bytesFrom(1)
+    one.peers.post(2, [20, Buffer.alloc(10_000)])
+    await until(() => two.got.length === 1, 'the message')
+    expect(two.peers.bytesFrom(1)).toBeGreaterThan(before + 10_000)
+    one.close()
+    await until(() => !two.peers.isUp(1), 'it is down')
+    expect(two.peers.bytesFrom(1)).toBe(0)
+  })
+
   test('that may wait leave with the next one, in order, or after a lull', async () => {
     const lulls: (() => void)[] = []
     const timers = {
