@@ -76,7 +76,7 @@ export function raftOptions({ options }: NodeConfig, { shares }: NodeDeps): Grou
   }
 }
 
-/** A new leader must be answered within an election timeout. Half of that is left for jitter and busy nodes. */
+/** A leader should be answered within an election timeout. Half of that is left for jitter and busy nodes. */
 export function peerSettings({ options }: NodeConfig, { shares }: NodeDeps): Partial<PeerSettings> {
   const electionMs = options['tick-ms'] * options['election-ticks']
   return { maxUnproven: shares.unprovenPeers, slowRttMs: electionMs / 2 }

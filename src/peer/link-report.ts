@@ -19,7 +19,7 @@ const noTlsCure =
 const certificateCure =
   'if it is a node of the cluster: run flotilla config check on both, and compare their files of peer-tls-ca: docs/operating/tls-and-proxies.md'
 const slowCure =
-  'unless one of the two is an edge, elections may fail. If they are far apart, raise tick-ms on all nodes; if the link is full, widen it: docs/operating/running.md'
+  'unless one of the two is an edge, requests may time out, and failover is slow. If they are far apart and leaders keep changing, raise tick-ms on all nodes; if the link is full, widen it: docs/operating/running.md'
 
 /**
  * Metrics and log lines of all links. A refusal is logged at once. The same reason is then logged

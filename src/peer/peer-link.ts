@@ -96,7 +96,7 @@ export class PeerLink {
     return this.#roundTrips.averageMs
   }
 
-  /** True while answers come so late that elections may fail. */
+  /** True while answers come so late that failover is slow. */
   get isSlow(): boolean {
     return this.#roundTrips.isSlow
   }

@@ -2,7 +2,7 @@ import type { Found } from './examined.ts'
 import { finding } from './finding.ts'
 import type { Finding } from './finding.ts'
 
-/** A finding of `doctor`, or none if no link is slow. Leaders stay in office over such links, so nothing else shows before one fails. */
+/** A finding of `doctor`, or none if no link is slow. Leaders stay in office over such links, so little else shows it. */
 export function slowLinks(found: readonly Found[]): Finding[] {
   // Edges do not vote, and may stand far away.
   const nodes = found.filter(({ role }) => role !== 'edge')
@@ -15,7 +15,7 @@ export function slowLinks(found: readonly Found[]): Finding[] {
   return [
     finding('link speed', 'care', nodes, slow, {
       good: '',
-      cure: 'elections may fail. If the nodes are far apart, raise tick-ms on all; if a link is full, widen it: docs/operating/running.md',
+      cure: 'requests may time out, and failover is slow. If the nodes are far apart and leaders keep changing, raise tick-ms on all; if a link is full, widen it: docs/operating/running.md',
     }),
   ]
 }
