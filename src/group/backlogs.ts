@@ -8,8 +8,11 @@ import type { Group } from './group.ts'
 import type { GroupOptions } from './group-options.ts'
 import type { PeerPort } from './peer-port.ts'
 
-/** A heartbeat of a node is waited for during so many election timeouts at most. Above: its bytes no longer count. */
-const patience = 50
+/**
+ * The heartbeats of a node may fall behind by so many election timeouts. Above: its bytes no longer count. Requests run out
+ * of time by then, and another node may have better links.
+ */
+const patience = 5
 /** Answers begin when the heartbeat is so many ticks late, and are repeated after as many. */
 const answerTicks = 2
 
@@ -26,6 +29,8 @@ export interface BacklogsDeps {
 interface Inflow {
   /** When the next heartbeat of the node should have come. */
   readonly dueAt: number
+  /** When it would have come if the earlier ones had not fallen behind. */
+  readonly plannedAt: number
   /** How many bytes the link had brought at the last look. */
   bytes: number
   /** When the last of them were noticed; `dueAt` at the earliest. */
@@ -43,6 +48,7 @@ interface Inflow {
 export class Backlogs {
   readonly #deps: BacklogsDeps
   readonly #periodTicks: number
+  readonly #patienceTicks: number
   readonly #inflows = new Map<RaftId, Inflow>()
   readonly #held = new Set<RaftId>()
 
@@ -50,13 +56,18 @@ export class Backlogs {
   constructor(deps: BacklogsDeps, periodTicks: number) {
     this.#deps = deps
     this.#periodTicks = periodTicks
+    this.#patienceTicks = patience * deps.options.electionTick
   }
 
   /** The heartbeat of a node has come. */
   heard(node: RaftId): void {
     const dueAt = this.#deps.ticks() + this.#periodTicks
     const bytes = this.#deps.peers.bytesFrom?.(node) ?? 0
-    this.#inflows.set(node, { dueAt, bytes, bytesAt: dueAt, heldTo: 0, answeredAt: dueAt })
+    // Each heartbeat makes up for its period. One tick more, and the floor, let a delay be forgotten that was no backlog.
+    const next = (this.#inflows.get(node)?.plannedAt ?? dueAt) + this.#periodTicks + 1
+    const plannedAt = Math.min(Math.max(next, dueAt - 2 * this.#patienceTicks), dueAt)
+    const inflow = { dueAt, plannedAt, bytes, bytesAt: dueAt, heldTo: 0, answeredAt: dueAt }
+    this.#inflows.set(node, inflow)
   }
 
   linkDown(node: RaftId): void {
@@ -66,11 +77,8 @@ export class Backlogs {
   /** Call it before the groups get their ticks. */
   tick(now: number): void {
     this.#held.clear()
-    for (const [node, inflow] of this.#inflows) {
-      if (now - inflow.dueAt > patience * this.#deps.options.electionTick)
-        this.#inflows.delete(node)
-      else this.#watch(node, inflow, now)
-    }
+    for (const [node, inflow] of this.#inflows)
+      if (now - inflow.plannedAt <= this.#patienceTicks) this.#watch(node, inflow, now)
   }
 
   /** True if this tick does not count for the group, because the heartbeats of its leader wait in a backlog. */

@@ -97,7 +97,31 @@ test('a leader whose disk hangs in a backlog is replaced', async () => {
   await cluster.time.until(() => !cluster.group(1).isLeader, 'it gives way', 6_000)
 })
 
-test('the bytes of a node that sends no heartbeats of its own count for 30 s at most', async () => {
+test.for([
+  { what: 'one long burst', count: 8, seconds: 1, withinMs: 4_500 },
+  { what: 'twice what they carry', count: 1, seconds: 10, withinMs: 10_000 },
+])('a node that alone has narrow links, and $what, loses its groups', async (load) => {
+  await linkedBy(1)
+  cluster.lines.narrowAt = 1
+  const first = cluster.group(1)
+  for (let second = 0; second < load.seconds; second++)
+    cluster.time.after(second * 1_000, () => {
+      for (let i = 0; i < load.count; i++) first.propose(Buffer.alloc(250_000), first.term)
+    })
+  await cluster.time.advance(load.withinMs)
+  expect(cluster.leader(3)?.id).toBeOneOf([2, 3])
+})
+
+test('bursts with pauses between them cost no election, however many they are', async () => {
+  await linkedBy(1)
+  for (let burst = 0; burst < 5; burst++) {
+    flood(2)
+    await cluster.time.advance(2_300)
+  }
+  expect([leaders(), cluster.warnings]).toEqual([[1, 2, 1], []])
+})
+
+test('the bytes of a node that sends no heartbeats of its own count for 3 s at most', async () => {
   cluster = await Cluster.start()
   cluster.group(1).campaign()
   await cluster.time.advance(2_000)
@@ -105,6 +129,6 @@ test('the bytes of a node that sends no heartbeats of its own count for 30 s at 
   let bytes = 1e9
   cluster.lines.brought = () => bytes++
   cluster.node(1).host.close(1)
-  await cluster.time.advance(32_000)
+  await cluster.time.advance(4_500)
   expect(cluster.leader()).not.toBeNull()
 })

@@ -5,6 +5,8 @@ import type { VirtualTime } from './virtual-time.ts'
 /** The directed links of a cluster, each named `from>to`. Frames arrive in order, and on a narrow link bit by bit. */
 export class Lines {
   bytesPerMs = Infinity
+  /** If set, only the links of this node have that limit. */
+  narrowAt: number | null = null
   /** Bytes of a long frame arrive so many at a time. */
   lumpBytes = 4_096
   readonly #time: VirtualTime
@@ -26,13 +28,15 @@ export class Lines {
   send(link: string, frame: PeerMessage, delayMs: number, arrive: () => void): void {
     const now = this.#time.monotonic()
     const before = this.#ends.get(link) ?? { left: 0, arrives: 0 }
-    const bytes = this.bytesPerMs === Infinity ? 1 : pack(frame).length
+    const isNarrow = this.narrowAt === null || link.split('>').includes(`${this.narrowAt}`)
+    const bytesPerMs = isNarrow ? this.bytesPerMs : Infinity
+    const bytes = bytesPerMs === Infinity ? 1 : pack(frame).length
     const begins = Math.max(before.left, now)
-    const left = begins + bytes / this.bytesPerMs
+    const left = begins + bytes / bytesPerMs
     const arrives = Math.max(before.arrives, left + delayMs)
     this.#ends.set(link, { left, arrives })
     for (let sent = this.lumpBytes; sent < bytes; sent += this.lumpBytes) {
-      const at = begins + sent / this.bytesPerMs + delayMs
+      const at = begins + sent / bytesPerMs + delayMs
       this.#time.after(at - now, () => this.#bring(link, this.lumpBytes))
     }
     this.#time.after(arrives - now, () => {
