@@ -3,6 +3,7 @@ import type { SubCommand } from '../../src/chat/command.ts'
 import { maxGroups } from '../../src/chat/user-record.ts'
 import { GroupCounts, uncheckedSubs } from '../../src/edge/group-counts.ts'
 import { grpTopic, p2pName } from '../../src/ids/topic-name.ts'
+import { limits } from '../../src/limits.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { Client, World } from './world.ts'
@@ -59,4 +60,23 @@ test('few requests wait for a card; without an answer the last one holds; root i
   from.level = 'auth'
   card = {}
   expect([await sub(), await sub()]).toEqual(['waited', 'at once'])
+})
+
+test('a session that ends while its {sub} waits for the card does not stay online, however late the answer is', async () => {
+  const { world, clients } = await Scene.make({ nodes: 2, owner: 1, place: () => 2 }, 2)
+  const [owner, guest] = [clients[0]!, clients[1]!]
+  const theirs = grpTopic(8, 1)
+  await owner.sub(theirs, create)
+  for (let n = 1; n < uncheckedSubs; n++) guest.send(group, { kind: 'sub' })
+  await world.settle()
+  const log = world.groupOf(theirs)
+  log.commits = false
+  guest.send(theirs, { kind: 'sub' })
+  guest.gone()
+  await world.settle(limits.requestDeadlineMs + 500)
+  log.commits = true
+  log.commit()
+  await world.settle(2_000)
+  const told = owner.got.filter(({ pres }) => pres?.topic === theirs && pres.src === guest.uid)
+  expect(told.at(-1)?.pres.what).toBe('off')
 })
