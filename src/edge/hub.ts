@@ -91,7 +91,7 @@ export class Hub implements Topics {
     this.#calls = calls
     const ask: AskEntity = (...question) => this.#ask(...question)
     const askIfReadable: AskEntity = (...question) => this.askIfReadable(...question)
-    const { partitions, post, clock, timers, logger, metrics } = deps
+    const { partitions, clock, timers, logger, metrics } = deps
     const share = (name: string, help: string): MemoryShare =>
       new MemoryShare((deps.longAnswerBytes ?? Infinity) / 2, metrics.gauge(name, help))
     const backlogs = new LargeEvents(
@@ -100,7 +100,7 @@ export class Hub implements Topics {
         'Large messages and notes that wait while missed messages are fetched',
       ),
     )
-    this.#proxies = new Proxies({ partitions, post, calls, ask, clock, timers, metrics, backlogs })
+    this.#proxies = new Proxies({ ...deps, calls, ask, backlogs, debts })
     const order: typeof this.order = (...request) => this.#order(...request)
     this.#publishes = new Publishes({ partitions, calls, order, clock, metrics, debts })
     const proxies = this.#proxies

@@ -26,7 +26,9 @@ import { modeMessage, presMessage } from './render.ts'
 import { Reports } from './reports.ts'
 import type { Subscriber, TopicRequest } from './topics.ts'
 import { WatchCalls } from './watch-calls.ts'
+import { WatchCosts } from './watch-costs.ts'
 import { Watches } from './watches.ts'
+import type { WorkDebts } from './work-debts.ts'
 
 /** Pause before an owner that did not answer is asked again, ms. */
 const retryMs = 50
@@ -67,6 +69,8 @@ export class Proxies {
     timers: Timers
     metrics: Metrics
     backlogs: ProxyDeps['backlogs']
+    debts: WorkDebts
+    longAnswerBytes?: number
   }) {
     this.#count = deps.partitions
     this.#post = deps.post
@@ -112,6 +116,7 @@ export class Proxies {
       agent: (uid, ua) => void this.#ask(uid, { kind: 'agent', ua }),
       after: (ms, task) => void timers.after(ms, task),
       lostChanges,
+      costs: new WatchCosts(deps),
     })
     this.#deps = {
       now: () => clock.now(),
@@ -206,8 +211,7 @@ export class Proxies {
     const current = proxy?.sessions.get(from.sid)
     if (proxy === undefined || current === undefined) {
       // The session went away before the owner had let it in.
-      this.#dropped(request.topic, from)
-      return
+      return this.#dropped(request.topic, from)
     }
     if (current !== attachment) return // the session left and asked again, so the answer to the later request counts
     this.#reports.use(proxy)

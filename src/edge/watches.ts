@@ -6,6 +6,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Watcher } from '../wire/topic-messages.ts'
 import type { LostChanges } from './lost-changes.ts'
 import type { Subscriber } from './topics.ts'
+import type { WatchCosts } from './watch-costs.ts'
 
 /** Pause before a user's list is read again after a failure, ms. */
 const listRetryMs = 500
@@ -35,6 +36,8 @@ interface Watching {
   isHidden: boolean
   /** How often all owners were to be told anew. Only the latest goes on. */
   renewals: number
+  /** A renewal waits until the user has paid. */
+  awaitsPayment: boolean
   /** The user wants to hear about all messages from then on, ms: also in topics that a later reading of the list finds. */
   readonly since: number
   /**
@@ -59,6 +62,7 @@ export interface WatchesDeps {
   agent(uid: UserId, userAgent: string): void
   after(ms: number, task: () => void): void
   readonly lostChanges: Pick<LostChanges, 'add' | 'forget'>
+  readonly costs: Pick<WatchCosts, 'admits' | 'release' | 'charge' | 'whenPaid'>
 }
 
 /**
@@ -104,6 +108,7 @@ export class Watches {
         nextAgent: undefined,
         isHidden: it.isHidden,
         renewals: 0,
+        awaitsPayment: false,
         since: it.ts,
         changed: null,
         waiting: [],
@@ -125,6 +130,9 @@ export class Watches {
     if (this.translated.has(uid) && !hasTranslated(watching)) this.translated.delete(uid)
     if (watching.sessions.size > 0) return
     this.#watchers.delete(uid)
+    this.#deps.costs.release(uid)
+    // Only now: a crowd that comes must not get into debt for it.
+    this.#deps.costs.charge(uid, 'watch', watching.topics.size)
     for (const topic of watching.topics) this.#deps.unwatch(topic, uid)
     this.#allKnown(watching)
   }
@@ -172,7 +180,11 @@ export class Watches {
     if (gone) {
       if (watching.topics.delete(topic)) this.#deps.unwatch(topic, uid)
       this.known(uid, topic)
-    } else this.#add(uid, watching, topic, at, true)
+    } else if (
+      !watching.topics.has(topic) &&
+      this.#makeRoom(uid, watching, watching.topics.size + 1)
+    )
+      this.#add(uid, watching, topic, at, true)
   }
 
   /** The topic's owner has confirmed the watch. `isReader`: the user reads it as a channel. */
@@ -195,6 +207,7 @@ export class Watches {
     watching.changed = changed
     const again = (): void => this.#deps.after(listRetryMs, () => this.again(uid))
     this.#deps.list(uid).then((topics) => {
+      this.#deps.costs.charge(uid, 'listed', topics?.length ?? 0)
       if (watching.changed !== changed) return // the list is being read again
       if (topics === undefined) again()
       else this.#listed(uid, watching, new Set(topics), changed)
@@ -208,6 +221,7 @@ export class Watches {
     changed: ReadonlySet<TopicName>,
   ): void {
     if (this.#watchers.get(uid) !== watching) return // the user is gone meanwhile
+    if (!this.#makeRoom(uid, watching, topics.size)) return
     for (const topic of watching.topics) {
       if (topics.has(topic) || changed.has(topic)) continue
       watching.topics.delete(topic)
@@ -232,6 +246,15 @@ export class Watches {
     })
   }
 
+  /** False: the node has no room for so many topics. The user's sessions would miss news, so they are closed. */
+  #makeRoom(uid: UserId, watching: Watching, topics: number): boolean {
+    const sessions = [...watching.sessions.values()]
+    if (sessions.some(({ level }) => level === 'root')) return true
+    if (this.#deps.costs.admits(uid, topics)) return true
+    for (const session of sessions) session.tooSlow?.()
+    return false
+  }
+
   /** `isNew`: the user's sessions have had their list without this topic, so the owner of a p2p must say who is online. */
   #add(
     uid: UserId,
@@ -248,8 +271,19 @@ export class Watches {
     this.#deps.watch(topic, asks ? [uid, face[1], face[2] ?? 'shown', true] : face, since)
   }
 
-  /** Tells all owners what others may see of the user now. */
+  /** A request on another node can cause this, and does not wait there for the user's debt here. */
   #renew(uid: UserId, watching: Watching): void {
+    if (watching.awaitsPayment) return
+    watching.awaitsPayment = true
+    this.#deps.costs.whenPaid(uid, () => {
+      watching.awaitsPayment = false
+      if (this.#watchers.get(uid) === watching) this.#tellFace(uid, watching)
+    })
+  }
+
+  /** Tells all owners what others may see of the user now. */
+  #tellFace(uid: UserId, watching: Watching): void {
+    this.#deps.costs.charge(uid, 'watch', watching.topics.size)
     const face = faceOf(uid, watching)
     const renewal = ++watching.renewals
     this.#inTurns([...watching.topics].values(), {

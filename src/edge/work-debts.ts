@@ -18,6 +18,10 @@ export const work = {
   delivery: 3e-3,
   /** A question to a topic, a user, a tag or a name. */
   question: 0.08,
+  /** A topic of a user on `me`: its owner hears that they come and go, or that others see something else of them. */
+  watch: 0.1,
+  /** Its name, when the user's list is read. */
+  listed: 1e-3,
   /** A commit that serves one request. Changes are all over the partitions, so they seldom share one as messages do. */
   commit: 1,
   /** A new account: the commits of its login name, of itself and of its tags. */

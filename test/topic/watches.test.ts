@@ -9,7 +9,7 @@ import { anna } from '../chat/world.ts'
 const topics = Array.from({ length: 2 * topicsPerTurn + 5 }, (_, n) => grpTopic(1, n))
 
 /** Anna has come to `me`, and her list has just been read. */
-async function arrived() {
+async function arrived(pay = (then: () => void) => then()) {
   const told = new Map<TopicName, Watcher>()
   const sinces = new Set<number | undefined>()
   const later: (() => void)[] = []
@@ -24,6 +24,7 @@ async function arrived() {
     },
     unwatch: (topic) => void told.delete(topic),
     agent() {},
+    costs: { admits: () => true, release() {}, charge() {}, whenPaid: (_, then) => pay(then) },
     lostChanges: { add: (change) => void lost.push(change), forget() {} },
     after: (ms, task) => void (ms === 1 && later.push(task)),
   })
@@ -76,4 +77,14 @@ test('all owners end up with what others may see last', async () => {
   watches.hide(anna, true)
   finish()
   expect(new Set([...told.values()].map(String))).toEqual(new Set([`${anna},b,hidden`]))
+})
+
+test('changes of what others see wait together until the user has paid, and the last one is told', async () => {
+  const waiting: (() => void)[] = []
+  const { watches, told, finish } = await arrived((then) => void waiting.push(then))
+  finish()
+  for (const isHidden of [true, false, true]) watches.hide(anna, isHidden)
+  expect([waiting.length, told.get(topics[0]!)]).toEqual([1, [anna, 'a']])
+  waiting.pop()?.()
+  expect(told.get(topics[0]!)).toEqual([anna, 'a', 'hidden'])
 })
