@@ -209,10 +209,8 @@ export class Proxies {
     attachment.asked--
     const proxy = this.#proxies.get(request.topic)
     const current = proxy?.sessions.get(from.sid)
-    if (proxy === undefined || current === undefined) {
-      // The session went away before the owner had let it in.
-      return this.#dropped(request.topic, from)
-    }
+    // The session may have gone before the owner had let it in.
+    if (proxy === undefined || current === undefined) return this.#dropped(request.topic, from)
     if (current !== attachment) return // the session left and asked again, so the answer to the later request counts
     this.#reports.use(proxy)
     attachment.asChan ||= asChan
