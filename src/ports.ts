@@ -10,6 +10,8 @@ export interface Clock {
   now(): number
   /** Monotonic time in ms, with fractions. For deadlines and measurements. */
   monotonic(): number
+  /** Processor time of all threads of the process, ms. It may be 1 ms old. Missing: unknown. */
+  cpuTime?(): number
   /** True: the wall clock has leapt and may be wrong, so nothing may be deleted for its age. */
   readonly isInDoubt?: boolean
   /** The last time that was not in doubt, counted on while the node runs, ms since 1970. */

@@ -39,9 +39,19 @@ export function realSystem(
   }
 }
 
+/** The last reading of the processor time, and when it was taken, ms. A reading is a system call, so it is used for 1 ms. */
+const cpu = { ms: 0, at: -Infinity }
+
 export const realClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
+  cpuTime() {
+    const now = performance.now()
+    if (now - cpu.at < 1) return cpu.ms
+    const { user, system } = process.cpuUsage()
+    cpu.at = now
+    return (cpu.ms = (user + system) / 1_000)
+  },
 }
 
 export const realRandom: Random = {

@@ -61,11 +61,14 @@ const longMs = 2
 /** No more than this is charged, ms. In a longer one the process stood still, and the user is not to blame. */
 const maxChargedMs = 1_000
 
-/** Evaluates a command, and notes how long that took if it was long. Its user pays for it. */
+/** Evaluates a command, and notes how long that took if it was long. Its user pays for it, but not for time in which the process had no core. */
 export function timed(clock: Clock, evaluate: () => Outcome): Outcome {
   const began = clock.monotonic()
+  const cpuBefore = clock.cpuTime?.() ?? 0
   const outcome = evaluate()
-  const tookMs = Math.min(clock.monotonic() - began, maxChargedMs)
+  const passedMs = clock.monotonic() - began
+  if (passedMs < longMs) return outcome
+  const tookMs = Math.min(passedMs, (clock.cpuTime?.() ?? Infinity) - cpuBefore, maxChargedMs)
   return tookMs < longMs ? outcome : { ...outcome, tookMs }
 }
 

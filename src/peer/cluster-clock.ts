@@ -164,6 +164,10 @@ export class ClusterClock implements Clock, TimeExchange {
     return this.#deps.machine.monotonic()
   }
 
+  cpuTime(): number {
+    return this.#deps.machine.cpuTime?.() ?? this.monotonic()
+  }
+
   get isInDoubt(): boolean {
     return Math.abs(this.#offset - this.#known) > maxLeapMs
   }

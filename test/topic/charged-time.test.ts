@@ -6,6 +6,8 @@ import { Searches } from '../../src/edge/search.ts'
 import { ServerMessage } from '../../src/edge/server-message.ts'
 import { WorkDebts } from '../../src/edge/work-debts.ts'
 import { MemoryShare } from '../../src/limits.ts'
+import { realClock } from '../../src/node/system.ts'
+import { timed } from '../../src/partition/evaluation.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { RequestMemory } from '../../src/session/address-shares.ts'
 import { RequestQueue } from '../../src/session/request-queue.ts'
@@ -31,6 +33,32 @@ test.for([
   const deps = { requestMemory, topics: { debts } }
   new RequestQueue(owner as never, {} as never, deps as never).take(Buffer.alloc(bytes), 'json')
   expect(debts.chargedMs).toBeCloseTo(ms)
+})
+
+test.for([
+  ['the time that it took', 40, 40, 40],
+  ['no more, however busy other threads were', 40, 120, 40],
+  ['only the time in which the owner had a core', 400, 5, 5],
+  ['nothing if the owner only waited for a core', 400, 0.1, undefined],
+] as const)('P10: a long evaluation costs %s', ([, tookMs, cpuMs, ms]) => {
+  const at = { wall: 1_000, cpu: 500 }
+  const clock = { now: () => 0, monotonic: () => at.wall, cpuTime: () => at.cpu }
+  const outcome = timed(clock, () => {
+    at.wall += tookMs
+    at.cpu += cpuMs
+    return { parts: [], events: [], outbox: [] }
+  })
+  expect(outcome.tookMs).toBe(ms)
+})
+
+test('the real clock counts the processor time of the process', () => {
+  const used = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1_000
+  realClock.cpuTime!()
+  const least = used() + 5
+  const until = realClock.monotonic() + 5
+  while (used() < least || realClock.monotonic() < until) continue
+  expect(realClock.cpuTime!()).toBeGreaterThan(least - 1)
+  expect(realClock.cpuTime!()).toBeLessThan(used() + 1)
 })
 
 test('P10: who asks pays the time in which history and descriptions are encoded', async () => {
