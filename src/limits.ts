@@ -303,3 +303,49 @@ export async function someAtOnce<T>(
   await Promise.all(Array.from({ length: Math.min(most, items.length) }, worker))
   end.signal.throwIfAborted()
 }
+
+/** How often `waitWhile` looks, ms. */
+const lookMs = 10
+
+/** For a node that stops: resolves when `holds` is false, or after `withinMs`. */
+export async function waitWhile(
+  { clock, timers }: { readonly clock: Clock; readonly timers: Timers },
+  holds: () => boolean,
+  withinMs: number,
+): Promise<void> {
+  const until = clock.monotonic() + withinMs
+  while (holds() && clock.monotonic() < until)
+    await new Promise<void>((resolve) => timers.after(lookMs, resolve))
+}
+
+/** Pauses that a node which stops cuts short. */
+export class Pauses {
+  readonly #timers: Timers
+  readonly #open = new Set<() => void>()
+  #areOver = false
+
+  constructor(timers: Timers) {
+    this.#timers = timers
+  }
+
+  get areOver(): boolean {
+    return this.#areOver
+  }
+
+  /** Calls `goOn` after `ms`, or when all pauses are over. */
+  after(ms: number, goOn: () => void): void {
+    if (this.#areOver) return goOn()
+    const end = (): void => {
+      cancel()
+      this.#open.delete(end)
+      goOn()
+    }
+    const cancel = this.#timers.after(ms, end)
+    this.#open.add(end)
+  }
+
+  endAll(): void {
+    this.#areOver = true
+    for (const end of this.#open) end()
+  }
+}

@@ -4,6 +4,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { Overhear } from '../owner/owner-topics.ts'
+import { waitWhile } from '../limits.ts'
 import { TopicOwner } from '../owner/topic-owner.ts'
 import type { BootId } from '../peer/identity.ts'
 import { MainWriters } from '../placement/main-writers.ts'
@@ -15,9 +16,8 @@ import { answersOf, countOf, publishesOf } from '../wire/publish-runs.ts'
 import { edgeKinds, ownerKinds, topicKinds } from '../wire/topic-messages.ts'
 import type { EdgeMessage, OwnerMessage, Post, TopicMessage } from '../wire/topic-messages.ts'
 
-/** How long a node that stops waits to hear of the new owners of its partitions, and how often it looks, ms. Above: it goes on. */
+/** How long a node that stops waits to hear of the new owners of its partitions, ms. Above: it goes on. */
 const newOwnersMs = 500
-const lookMs = 10
 
 export interface TopicLayerDeps {
   readonly self: NodeIndex
@@ -63,7 +63,7 @@ export class TopicLayer {
   readonly #self: NodeIndex
   readonly #partitions: number
   readonly #spans: PublishSpans | null
-  readonly #timers: Timers
+  readonly #time: Pick<TopicLayerDeps, 'clock' | 'timers'>
 
   constructor(deps: TopicLayerDeps) {
     const { self, spans = null } = deps
@@ -73,7 +73,7 @@ export class TopicLayer {
     this.#self = self
     this.#partitions = deps.partitions
     this.#spans = spans
-    this.#timers = deps.timers
+    this.#time = deps
     const post: Post = (to, m) => {
       if (trace.isOn) trace.posted(to, m)
       if (spans !== null) spans.posted(self, to, m)
@@ -151,8 +151,7 @@ export class TopicLayer {
     await passOn()
     const isUnknown = (id: GroupId): boolean =>
       !this.owner.owns(id) && [0, this.#self].includes(this.hub.ownerOf(id))
-    for (let ms = 0; ms < newOwnersMs && led.some(isUnknown); ms += lookMs)
-      await new Promise<void>((resolve) => this.#timers.after(lookMs, resolve))
+    await waitWhile(this.#time, () => led.some(isUnknown), newOwnersMs)
   }
 
   close(): void {

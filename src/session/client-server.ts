@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import type { SessionId } from '../chat/command.ts'
 import type { CertificateSource, Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { Topics } from '../edge/topics.ts'
-import { MemoryShare } from '../limits.ts'
+import { MemoryShare, waitWhile } from '../limits.ts'
 import { ActedFor } from './acted-for.ts'
 import { AddressGate } from './address-gate.ts'
 import { RequestMemory } from './address-shares.ts'
@@ -86,8 +86,6 @@ export interface ClientServerDeps {
  * connection is closed with 1009.
  */
 const maxSkippedBytes = 16 * 1024 * 1024
-/** How often to check whether the last sessions and transfers have ended, ms. */
-const lookMs = 20
 /** Logins that end sooner count as ended, ms. A node of 0.3.10 ends them at its own time, which may be still to come here. */
 const minKeptMs = 10_000
 
@@ -285,25 +283,18 @@ export class ClientServer {
     this.#isDraining = true
     const { shares } = this.#entrance
     shares.refuseFiles()
+    this.#sender?.hurry?.()
     const { clock, owed } = this.#deps
     const end = clock.monotonic() + transfersMs
     await this.sendAway(windowMs)
-    await this.#waitWhile(() => this.#connections > 0, Math.max(windowMs, 1_000))
+    await waitWhile(this.#deps, () => this.#connections > 0, Math.max(windowMs, 1_000))
     const underWay = (): number => shares.files + owed.size + (this.#sender?.open ?? 0)
-    await this.#waitWhile(() => underWay() > 0, end - clock.monotonic())
+    await waitWhile(this.#deps, () => underWay() > 0, end - clock.monotonic())
     if (shares.files === 0) return
     this.#deps.logger.warn(
       { files: shares.files },
       'transfers of files are cut by the stop: a longer drain-timeout-ms gives them more time',
     )
-  }
-
-  async #waitWhile(holds: () => boolean, withinMs: number): Promise<void> {
-    const { clock, timers } = this.#deps
-    const until = clock.monotonic() + withinMs
-    while (holds() && clock.monotonic() < until) {
-      await new Promise<void>((resolve) => timers.after(lookMs, resolve))
-    }
   }
 
   /** Closes what is left, at once. May be called twice. */

@@ -37,6 +37,8 @@ export interface CodeSender {
   send(message: CodeMessage): boolean
   /** Messages that it has taken, and has neither delivered nor given up. Missing: it keeps none. */
   readonly open?: number
+  /** The node stops: each message has one more attempt, without a pause. */
+  hurry?(): void
 }
 
 export interface CodesDeps {

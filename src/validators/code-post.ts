@@ -1,5 +1,6 @@
 import { tlsCureFor } from '../config/tls-cure.ts'
 import { requestTo } from '../config/url-password.ts'
+import { Pauses } from '../limits.ts'
 import type { CodeMessage, CodeSender } from '../session/codes.ts'
 import type { Logger, Metrics, Timers } from '../ports.ts'
 import type { CodeSettings } from './settings.ts'
@@ -37,7 +38,7 @@ interface Way {
 export class CodePost implements CodeSender {
   readonly methods: readonly string[]
   readonly #ways: ReadonlyMap<string, Way>
-  readonly #timers: Timers
+  readonly #pauses: Pauses
   readonly #logger: Logger
   readonly #count: { readonly sent: { add(): void }; readonly failed: { add(): void } }
 
@@ -45,7 +46,7 @@ export class CodePost implements CodeSender {
     settings: CodeSettings,
     deps: { readonly timers: Timers; readonly logger: Logger; readonly metrics: Metrics },
   ) {
-    this.#timers = deps.timers
+    this.#pauses = new Pauses(deps.timers)
     this.#logger = deps.logger
     this.#count = {
       sent: deps.metrics.counter(
@@ -73,6 +74,10 @@ export class CodePost implements CodeSender {
     way.open++
     this.#enqueue(way, { message, tries: 0 })
     return true
+  }
+
+  hurry(): void {
+    this.#pauses.endAll()
   }
 
   #enqueue(way: Way, waiting: Waiting): void {
@@ -106,10 +111,10 @@ export class CodePost implements CodeSender {
       const why = responseCode ?? status ?? said ?? name
       const facts = { method: message.meth, status: why, tries, cure: tlsCureFor(why) }
       this.#logger.warn(facts, 'a code could not be sent')
-      const pauseMs = pausesMs[tries]
+      const pauseMs = this.#pauses.areOver ? undefined : pausesMs[tries]
       // From 500 on, a mail server says that it never will take this message.
       if (pauseMs === undefined || Number(responseCode) >= 500) way.open--
-      else this.#timers.after(pauseMs, () => this.#enqueue(way, { message, tries: tries + 1 }))
+      else this.#pauses.after(pauseMs, () => this.#enqueue(way, { message, tries: tries + 1 }))
     }
   }
 }

@@ -168,3 +168,17 @@ test('the log tells a mail server with a certificate of its own from one that is
   await new Promise<void>((closed) => server.close(closed))
   expect(await logged(smtp)).toEqual({ method: 'email', status: 'ECONNREFUSED', tries: 0 })
 })
+
+test('when the node stops, a code that waits for its next attempt has its last one at once', async () => {
+  const server = createServer((_request, response) => response.writeHead(400).end())
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => void server.close())
+  const tel = { webhook: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }
+  const [counts, timers] = [new Map<string, number>(), new VirtualTime()]
+  const post = new CodePost({ tel }, { ...deps(counts), timers })
+  post.send({ ...message, meth: 'tel', val: '+49301234567' })
+  await until('the refusal', () => counts.get('codes_failed_total') === 1)
+  post.hurry()
+  await until('the end', () => post.open === 0)
+  expect(counts.get('codes_failed_total')).toBe(2)
+})
