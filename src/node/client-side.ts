@@ -132,12 +132,13 @@ export class ClientSide {
     this.#places.leave()
   }
 
-  /** Sends all sessions away over `windowMs`. Meanwhile files and calls of the API that are under way have `transfersMs` to end. */
+  /** Sends all sessions away, and the last notices, over `windowMs`. Meanwhile files and calls of the API that are under way have `transfersMs` to end. */
   async drain(windowMs: number, transfersMs: number): Promise<void> {
     await Promise.all([
       this.#edges.stop({ isRemoved: this.isRemoved, transfersMs }),
       this.#clients.drain(windowMs, transfersMs),
       this.#api?.drain(transfersMs),
+      this.#deps.deliveries.drain(windowMs),
     ])
   }
 

@@ -51,6 +51,8 @@ export interface DeliverySide {
   readonly routes: readonly HttpRoute[]
   /** With which browsers subscribe, base64url. Null: Web Push is not configured. */
   readonly webPushKey: string | null
+  /** Sends the notices of new chats, which no other node knows of. Takes `withinMs` at most. */
+  drain(withinMs: number): Promise<void>
   close(): void
 }
 
@@ -70,6 +72,7 @@ export function deliverySideOf(deps: DeliverySideDeps): DeliverySide {
     topics: asked === null ? hub : new AskedTopics(hub, asked, node.clock),
     routes: push?.routes ?? [],
     webPushKey: push?.webPushKey ?? null,
+    drain: async (withinMs) => push?.newChats.drain(withinMs),
     close() {
       for (const receiver of receivers) receiver.close()
       asked?.close()
@@ -79,6 +82,7 @@ export function deliverySideOf(deps: DeliverySideDeps): DeliverySide {
 
 interface PushSide extends Pick<DeliverySide, 'routes' | 'webPushKey'> {
   readonly receiver: PushReceiver
+  readonly newChats: NewChats
 }
 
 function pushOf(deps: DeliverySideDeps): PushSide | null {
@@ -97,7 +101,8 @@ function pushOf(deps: DeliverySideDeps): PushSide | null {
   })
   const ask: Ask = (entity, question) => hub.askIfReadable(entity, question)
   const shared = { ...node, logger, sender, ask, hasContent: settings.content !== false }
-  overhearers.push(new NewChats(shared).hear)
+  const newChats = new NewChats(shared)
+  overhearers.push(newChats.hear)
   // Only Firebase brings silent notices, and it takes all tokens of apps.
   const badges = settings.fcm === undefined ? null : new Badges(shared)
   if (badges !== null) overhearers.push(badges.hear, new Ringing(shared).hear)
@@ -115,6 +120,7 @@ function pushOf(deps: DeliverySideDeps): PushSide | null {
   const isWeb = settings.web !== undefined
   return {
     receiver,
+    newChats,
     routes: isWeb ? pushRoutes({ topics: hub, clock, publicKey, allowsPrivate }) : [],
     webPushKey: isWeb ? publicKey : null,
   }

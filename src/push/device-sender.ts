@@ -8,6 +8,7 @@ import { FairPlaces } from '../edge/fair-places.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Errand } from '../partition/receiver.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
+import { noDelivery } from './from-memory.ts'
 import { isSilent } from './notice.ts'
 import type { Notice } from './notice.ts'
 import { anyServerAttempts } from './push-way.ts'
@@ -165,6 +166,8 @@ export class DeviceSender {
   close(): void {
     this.#isClosed = true
     this.#looking?.()
+    const notices = [...this.#latest.values()].filter(isOnlyInMemory).length
+    if (notices > 0) this.#deps.logger.warn({ notices }, 'the stop gives up notices')
     for (const open of this.#latest.values()) this.#end(open, false)
     for (const pacer of this.#pacers.values()) pacer.close()
     for (const way of this.#deps.ways) way.close()
@@ -336,6 +339,11 @@ export class DeviceSender {
     this.#pacers.set(server, made)
     return made
   }
+}
+
+/** No other node will send it. */
+function isOnlyInMemory({ isParked, errand }: OpenNotice): boolean {
+  return isParked || errand === noDelivery
 }
 
 /** `leave` gives back the places of the notice, if it cannot be brought up to date. */

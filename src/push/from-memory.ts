@@ -34,6 +34,10 @@ export class FromMemory {
     )
   }
 
+  get isBusy(): boolean {
+    return this.#underWay > 0
+  }
+
   run(work: () => Promise<unknown>): void {
     if (this.#underWay >= maxUnderWay) return this.drop()
     this.#underWay++

@@ -5,6 +5,7 @@ import { lruCache } from '../edge/lru-cache.ts'
 import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { Pauses, waitWhile } from '../limits.ts'
 import type { Timers } from '../ports.ts'
 import { FromMemory, noDelivery } from './from-memory.ts'
 import type { FromMemoryDeps } from './from-memory.ts'
@@ -41,12 +42,14 @@ interface NewChat {
 export class NewChats {
   readonly #deps: NewChatsDeps
   readonly #work: FromMemory
+  readonly #pauses: Pauses
   /** Monotonic ms. */
   readonly #counted = lruCache<UserId, readonly { by: UserId; at: number }[]>(maxCounted)
 
   constructor(deps: NewChatsDeps) {
     this.#deps = deps
     this.#work = new FromMemory(deps)
+    this.#pauses = new Pauses(deps.timers)
   }
 
   readonly hear = (name: string, event: TopicEvent): void => {
@@ -57,11 +60,17 @@ export class NewChats {
     this.#work.run(() => this.#tell({ topic: src as TopicName, uid: name as UserId, by }))
   }
 
+  /** The node stops, so no notice waits for a message any more. Resolves when all are sent, or after `withinMs`. */
+  drain(withinMs: number): Promise<void> {
+    this.#pauses.endAll()
+    return waitWhile(this.#deps, () => this.#work.isBusy, withinMs)
+  }
+
   async #tell(chat: NewChat): Promise<void> {
-    const { ask, clock, timers, sender, hasContent } = this.#deps
+    const { ask, clock, sender, hasContent } = this.#deps
     const { topic, uid, by } = chat
     const [at, since] = [clock.now(), clock.monotonic()]
-    await new Promise<void>((resolve) => timers.after(waitMs, resolve))
+    await new Promise<void>((resolve) => this.#pauses.after(waitMs, resolve))
     const row = await memberRowOf(ask, topic, uid)
     if (!isStillNew(row)) return
     if (kindOf(topic) === 'p2p' && !(await this.#hasBegun(chat, row))) return

@@ -177,3 +177,22 @@ test('the notice waits while the link from the owner of the group is full', asyn
   world.waiting.clear()
   expect(await heard()).toEqual([far])
 })
+
+test.for([
+  ['sends the notice at once', false, 100, [group]],
+  ['waits only so long for a service that fails, and logs what is lost', true, 1_100, []],
+] as const)('a node that stops %s', async ([, isDown, ms, topics]) => {
+  const { world, phones, invite, heard } = await people()
+  phones.isDown = isDown
+  await invite()
+  await world.settle()
+  const side = phones.sides[0]!
+  let isClosed = false
+  void side.drain(1_000).then(() => {
+    side.close()
+    isClosed = true
+  })
+  expect(await heard(ms)).toEqual(topics)
+  expect(isClosed).toBe(true)
+  expect(phones.warnings.filter((it) => 'notices' in it)).toEqual(isDown ? [{ notices: 1 }] : [])
+})

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { onTestFinished, vi } from 'vitest'
 import type { Device } from '../../src/chat/devices.ts'
 import { deliverySideOf } from '../../src/node/delivery-side.ts'
-import type { DeliverySideDeps } from '../../src/node/delivery-side.ts'
+import type { DeliverySide, DeliverySideDeps } from '../../src/node/delivery-side.ts'
 import type { Receiver } from '../../src/partition/receiver.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { Fcm, fcmMessage } from '../../src/push/fcm.ts'
@@ -23,6 +23,9 @@ export class Phones {
   isDown = false
   /** By node, from 0. */
   readonly receivers: readonly Receiver[]
+  readonly sides: readonly DeliverySide[]
+  /** The facts of each warning in the log. */
+  readonly warnings: object[] = []
   readonly #world: World
 
   constructor(world: World, settings: object = {}) {
@@ -39,13 +42,16 @@ export class Phones {
       return { kind: 'sent' }
     })
     const { time, partitions } = world
-    const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
+    const warn = (facts: object) => void this.warnings.push(facts)
+    const logger = { ...silentLogger, warn, child: () => logger }
+    const system = { clock: time, timers: time, logger, metrics: noMetrics }
     const node = { ...system, random: seeded(1), keys: { pushKey: Buffer.alloc(32, 1) } }
     const config = { options: { hooks: '', push, 'idle-timeout-ms': 60_000 } }
     const sides = world.nodes.map(({ topics: { hub, owner, overhearers } }) => {
       const deps = { config, node, hub, owner, overhearers, partitions }
       return deliverySideOf(deps as unknown as DeliverySideDeps)
     })
+    this.sides = sides
     this.receivers = sides.map(({ options }) => options.receivers[0]!)
     onTestFinished(() => {
       for (const side of sides) side.close()
