@@ -1,6 +1,7 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { DataEvent, TopicEvent } from '../chat/event.ts'
 import type { Timers } from '../ports.ts'
+import { isDeletion } from './backlog.ts'
 import { largeBytes } from './large-events.ts'
 import { HeardDeletions } from './heard-deletions.ts'
 import type { IsDeleted } from './heard-deletions.ts'
@@ -17,6 +18,17 @@ import type { Subscriber } from './topics.ts'
 export const maxHeldEvents = 4_096
 /** The large ones among them, bytes. Above: further large messages come from history, and large notes are dropped. */
 export const maxHeldBytes = 4 * 1024 * 1024
+
+/**
+ * True if a held deletion may be of a message behind `since` that was not held. The session must then fetch its own pages: those of the
+ * proxy have what a user has deleted for themselves, and apps would keep a message that came behind its deletion.
+ */
+export function deletesMissed(held: readonly TopicEvent[], since: number): boolean {
+  let next = since + 1
+  for (const event of held) if (event.kind === 'data' && event.seq === next) next++
+  const deleted = held.filter(isDeletion).flatMap(({ delseq = [] }) => delseq)
+  return deleted.some(({ low, hi = low + 1 }) => hi > next)
+}
 
 /** A session at a topic of this node. It begins when the session's `{sub}` goes to the owner. */
 export class Attachment implements Reader, KnownReader {
@@ -122,7 +134,10 @@ export class Attachment implements Reader, KnownReader {
     if (bytes > 0 && this.#heldBytes >= maxHeldBytes) return true
     this.#heldBytes += bytes
     this.#held.push(event)
-    if (this.#held.length > maxHeldEvents) this.#held.shift()
+    if (this.#held.length <= maxHeldEvents) return true
+    // Nothing would tell of a deletion again, so these go last.
+    const oldest = this.#held.findIndex((other) => !isDeletion(other))
+    this.#held.splice(Math.max(0, oldest), 1)
     return true
   }
 

@@ -7,7 +7,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Term } from '../raft/entry.ts'
 import { AttachedSessions } from './attached-sessions.ts'
-import type { Attachment } from './attachment.ts'
+import { type Attachment, deletesMissed } from './attachment.ts'
 import { changesRights, isDeletion, maxBacklog, thinnedOut, withoutRightsOf } from './backlog.ts'
 import type { Streamed } from './backlog.ts'
 import { evictAll, evictUser, takesOut } from './evictions.ts'
@@ -123,7 +123,7 @@ export class ProxyTopic {
     const held = attachment.enter(Math.min(resume, seq))
     this.members ??= knownMembersOf(this.name, this.#deps.now(), held)
     this.#fanOut.pauseOrGoOn([attachment])
-    if (attachment.since < seq) this.#deps.behind(this, attachment, null)
+    if (attachment.since < seq || deletesMissed(held, seq)) this.behind(attachment, null)
     for (const event of held) {
       if (event.kind !== 'data' || event.seq === attachment.since + 1)
         this.#fanOut.toSession(attachment, event)

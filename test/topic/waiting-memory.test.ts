@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
 import type { InfoEvent } from '../../src/chat/event.ts'
-import { maxHeldBytes } from '../../src/edge/attachment.ts'
+import { maxHeldBytes, maxHeldEvents } from '../../src/edge/attachment.ts'
 import type { Streamed } from '../../src/edge/backlog.ts'
 import { LargeEvents } from '../../src/edge/large-events.ts'
 import { ProxyTopic } from '../../src/edge/proxy-topic.ts'
@@ -12,6 +12,7 @@ import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { liveHeap } from '../session/heap.ts'
+import { proxyWorld } from './proxy-world.ts'
 import type { Client, World } from './world.ts'
 
 // Large messages that wait at an edge are bounded by bytes, and all of them arrive in the end (P4, P10).
@@ -181,6 +182,33 @@ test('few large messages wait for the answer to a {sub}, and all arrive', async 
   letGo()
   await world.settle(1_000)
   expect([seqs(reader), seqs(late)]).toEqual([upTo(61), upTo(61)])
+})
+
+test('a message that did not wait for the answer to a {sub} does not come behind its deletion', async () => {
+  const { world, writer, reader } = await scene()
+  const letGo = holdBack(world, topicKinds.answer)
+  const late = reader.beside('late')
+  late.send(group, { kind: 'sub' })
+  await world.settle()
+  for (let i = 0; i < 45; i++) writer.publish(group, large)
+  await world.settle()
+  reader.send(group, { kind: 'del', what: 'msg', delseq: [{ low: 45 }], hard: false })
+  await world.settle()
+  letGo()
+  await world.settle()
+  expect(late.pres('del')).toHaveLength(1)
+  expect(seqs(late)).toEqual(upTo(44))
+})
+
+test('if too much waits for the answer to a {sub}, the news of a deletion stays', () => {
+  const { proxy, got, session } = proxyWorld()
+  const late = session('late')
+  const toAll = { kind: 'pres', to: 'attached', needs: 0, anyOf: 0 } as const
+  proxy.events(1, [{ ...toAll, what: 'del', clear: 1, delseq: [{ low: 1 }] }])
+  for (let i = 0; i < maxHeldEvents; i++) proxy.events(1, [{ ...toAll, what: 'upd' }])
+  proxy.enter(late, 1)
+  expect(got).toHaveLength(maxHeldEvents)
+  expect(got[0]).toMatchObject({ pres: { what: 'del' } })
 })
 
 /** From now on the steps of this user wait. The result lets those go that wait by then, and says if there were any. */
