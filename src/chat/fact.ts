@@ -30,7 +30,7 @@ export type Fact =
       readonly chan?: boolean
       /** The topic takes the user for suspended. If it is wrong either way, it hears `user-state`. */
       readonly suspended?: boolean
-      /** With `gone`: the user had left a topic that is back out of a backup. Owners up to 0.3.15 ignore it. */
+      /** With `gone`: the user had left before, and the topic is not sure of their state. Owners up to 0.3.15 ignore it. */
       readonly former?: true
     }
   /**

@@ -57,6 +57,7 @@ export function beginP2p(t: Turn, command: SubCommand): Member | CtrlPart | 'ask
   setGiven(t, me, sides.mine.given)
   if (!isBlocking) setGiven(t, s.members.get(peer), sides.theirs.given)
   if (other === undefined && !hasBlocked && !isBlocking && !isShutOut) enterPeer(t, peer, sides)
+  doubtSuspension(t, peer)
   return me ?? enter(t, actor.uid, sides.mine)
 }
 
@@ -172,8 +173,20 @@ function openP2p({ s, env }: Turn, cards: readonly UserCard[]): void {
   const leap = Math.min(...cards.map((card) => card.leap ?? 0))
   if (s.head.state === 'none' && leap > 0) leaveOut(s, leap)
   if (!s.live) s.open(env.now)
-  s.description.suspended = cards.filter((card) => card.state === 'susp').map((card) => card.uid)
+  // A card may be older than what the chat has heard of a member.
+  const isSuspended = ({ uid, state }: UserCard): boolean =>
+    s.members.subscribed(uid) === undefined
+      ? state === 'susp'
+      : s.description.suspended.includes(uid)
+  s.description.suspended = cards.filter(isSuspended).map((card) => card.uid)
   s.touchDescription()
+}
+
+/** The account of whoever enters corrects an old card. So must that of a former member who stays away. */
+function doubtSuspension({ s, d, env }: Turn, uid: UserId): void {
+  if (s.members.get(uid)?.subscribed !== false || !s.description.suspended.includes(uid)) return
+  const asks = { gone: true, former: true, suspended: true } as const
+  d.outbox.push({ to: uid, fact: { kind: 'list', topic: s.name, at: env.now, ...asks } })
 }
 
 function enter(t: Turn, uid: UserId, rights: Sides['mine']): Member {

@@ -3,6 +3,7 @@ import type { Command, SetSub } from '../../src/chat/command.ts'
 import { grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { group, Scene } from '../conformance/topic.ts'
+import { LateLinks } from './late-links.ts'
 import { Client } from './world.ts'
 
 /** What people still learn of each other when one has blocked or banned the other. */
@@ -274,3 +275,43 @@ test('who hides is not told who is online in a new chat, or in one that is no lo
   await setOnMe('JPS')
   expect(onMe.pres('on')).toHaveLength(3)
 })
+
+test.for([
+  ['is a member', 'ok', 202],
+  ['is a member', 'susp', 403],
+  ['has blocked it', 'ok', 202],
+] as const)(
+  'who returns to a chat brings no old state of the other, who %s and is %s by now',
+  async ([how, state, code]) => {
+    const { world, clients } = await Scene.make(spread, 2)
+    const [ann, ben] = [clients[0]!, clients[1]!]
+    const chat = p2pName(ann.uid, ben.uid)
+    const quit = { kind: 'leave', unsub: true } as const
+    await ann.sub(chat)
+    await ben.sub(chat)
+    if (how === 'has blocked it') {
+      await ben.ask(chat, set({ mode: 'N' }))
+      await ben.ask(chat, { kind: 'del', what: 'topic', hard: false })
+    }
+    await ann.ask(chat, quit)
+    const setState = async (to: 'ok' | 'susp'): Promise<void> => {
+      void world.node(1).hub.order(ben.uid, { kind: 'set-state', state: to })
+      await world.settle()
+    }
+    await setState(state === 'ok' ? 'susp' : 'ok')
+    const links = new LateLinks(world)
+    links.hold(2, 1)
+    ann.send(chat, { kind: 'sub' })
+    for (const count of [1, 2]) {
+      await world.settle(0)
+      links.pass(2, 1, count) // the request, and then the questions for both cards
+    }
+    await world.settle(0)
+    await setState(state)
+    links.release(2, 1)
+    await world.settle()
+    const id = ann.publish(chat, 'hello')
+    await world.settle()
+    expect(ann.answer(id).code).toBe(code)
+  },
+)
