@@ -14,9 +14,12 @@ export function drawBounds(dice: Dice): ChaosBounds {
   }
 }
 
-/** Makes some messages count as large, and a few larger than all that may wait in a topic (src/edge/large-events.ts). */
+/** More than all that may wait in a topic of a node without room (src/edge/large-events.ts). */
+export const heavyPadding = '.'.repeat(66_000)
+
+/** Makes some messages count as large, and a few heavy. */
 export function drawPadding(dice: Dice): string {
-  return '.'.repeat(dice.chance(10) ? 66_000 : dice.pick([0, 0, 1_500]))
+  return dice.chance(10) ? heavyPadding : '.'.repeat(dice.pick([0, 0, 1_500]))
 }
 
 /** A node's links hold so much that it refuses reads. */

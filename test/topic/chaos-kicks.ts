@@ -1,6 +1,7 @@
 import type { Command, SetSub } from '../../src/chat/command.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
+import { heavyPadding } from './chaos-bounds.ts'
 import type { ChaosClient } from './chaos-client.ts'
 import { deleteSome, send } from './chaos-publishes.ts'
 import type { ChaosRun } from './chaos-run.ts'
@@ -124,7 +125,9 @@ export function pileUp(run: ChaosRun, dice: Dice): void {
   group.readLag = 100 + dice.below(500)
   world.time.after(600, () => (group.readLag = 0))
   world.links.break(group.lead, client.node.index)
-  const write = (): void => send(run, owner, topic, run.body(), '', 0, false)
+  const isHeavy = dice.chance(60)
+  const body = (): string => (isHeavy ? run.body(false) + heavyPadding : run.body())
+  const write = (): void => send(run, owner, topic, body(), '', 0, false)
   const give = (mode: string) => () =>
     change(run, owner, topic, { kind: 'set', sub: { user, mode } })
   const moves = [write, write, write, write, write, write, write, write]
