@@ -116,8 +116,8 @@ export class App extends Client {
   #next = 1
   readonly #asked = new Map<string, Command>()
 
-  constructor(world: World, node: number, uid: UserId, name: string) {
-    super(world, node, uid, `${name}@${node}`)
+  constructor(world: World, node: number, uid: UserId, name: string, serial = 1) {
+    super(world, node, uid, `${name}@${node}`, serial)
     this.#world = world
     this.#node = node
   }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { calls } from './drawn-calls.ts'
 import { deletions } from './drawn-deletions.ts'
+import { fates } from './drawn-fates.ts'
 import { playDrawn } from './drawn-links.ts'
 import { logins } from './drawn-logins.ts'
 import { members } from './drawn-members.ts'
@@ -9,7 +10,7 @@ import { presence } from './drawn-presence.ts'
 /** `CHAOS_SEEDS=a-b` plays other seeds. */
 const [first = 1, last = 4] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
 
-test.for(Object.entries({ calls, deletions, logins, members, presence }))(
+test.for(Object.entries({ calls, deletions, fates, logins, members, presence }))(
   'in any order of links all ends well: %s',
   { timeout: 600_000 },
   async ([, story]) => {

@@ -245,18 +245,21 @@ export class Client implements Principal, Subscriber {
   isBackground = false
   readonly kept: [string, any][] = []
   /** Of its login: accounts begin with 1. */
-  serial = 1
+  serial: number
+  /** Its node knew that login to be revoked. A real session would not go on. */
+  readonly isRefused: boolean
   readonly revocations: Revocation[] = []
   readonly #world: World
   readonly #node: WorldNode
   #next = 1
 
-  constructor(world: World, node: NodeIndex, uid: UserId, sid: SessionId) {
+  constructor(world: World, node: NodeIndex, uid: UserId, sid: SessionId, serial = 1) {
+    this.serial = serial
     this.#world = world
     this.#node = world.node(node)
     this.uid = uid
     this.sid = sid
-    this.#node.hub.loggedIn(this)
+    this.isRefused = !this.#node.hub.loggedIn(this)
   }
 
   get principal(): Principal {
