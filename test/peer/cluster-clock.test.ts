@@ -64,6 +64,7 @@ class Machine {
       machine: {
         now: () => this.#world.truth + this.offset,
         monotonic: () => this.#world.t - bootedAt - this.slept,
+        cpuTime: () => 7,
       },
       sinceBoot: () => this.#world.t + 5_000,
       members: () => this.#world.nodes.length,
@@ -367,4 +368,8 @@ test('a new folder remembers no time before it has heard the others', () => {
   expect(node.clock.isInDoubt).toBe(false)
   world.run(second)
   expect(Math.abs((node.remembered ?? 0) - world.truth)).toBeLessThan(toleranceMs)
+})
+
+test('the processor time is that of the machine', () => {
+  expect(new Machines(1).nodes[0]!.clock.cpuTime()).toBe(7)
 })
