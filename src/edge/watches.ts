@@ -33,7 +33,9 @@ interface Watching {
   agent: string
   /** The program of the latest request, if others still see another one. */
   nextAgent: string | undefined
+  /** What owners are told. It ends only when the user has paid. */
   isHidden: boolean
+  wantsHidden: boolean
   /** How often all owners were to be told anew. Only the latest goes on. */
   renewals: number
   /** A renewal waits until the user has paid. */
@@ -107,6 +109,7 @@ export class Watches {
         agent: it.isAlone ? userAgent : '',
         nextAgent: undefined,
         isHidden: it.isHidden,
+        wantsHidden: it.isHidden,
         renewals: 0,
         awaitsPayment: false,
         since: it.ts,
@@ -162,12 +165,13 @@ export class Watches {
     this.#renew(uid, watching)
   }
 
-  /** The user has become hidden, or visible again. */
+  /** The user has become hidden, or visible again. Hiding waits for no debt. */
   hide(uid: UserId, isHidden: boolean): void {
     const watching = this.#watchers.get(uid)
-    if (watching === undefined || watching.isHidden === isHidden) return
-    watching.isHidden = isHidden
-    this.#renew(uid, watching)
+    if (watching === undefined || watching.wantsHidden === isHidden) return
+    watching.wantsHidden = isHidden
+    if (!isHidden) this.#renew(uid, watching)
+    else if (!watching.isHidden) this.#tellFace(uid, watching)
   }
 
   /** The user's own topic says that the list has changed. `at`: when, by the clock of that topic's owner. */
@@ -284,6 +288,7 @@ export class Watches {
   /** Tells all owners what others may see of the user now. */
   #tellFace(uid: UserId, watching: Watching): void {
     this.#deps.costs.charge(uid, 'watch', watching.topics.size)
+    watching.isHidden = watching.wantsHidden
     const face = faceOf(uid, watching)
     const renewal = ++watching.renewals
     this.#inTurns([...watching.topics].values(), {

@@ -28,7 +28,13 @@ async function arrived(pay = (then: () => void) => then()) {
     lostChanges: { add: (change) => void lost.push(change), forget() {} },
     after: (ms, task) => void (ms === 1 && later.push(task)),
   })
-  const session = { uid: anna, sid: 's', userAgent: 'a', isBackground: false } as Subscriber
+  const session = {
+    uid: anna,
+    principal: { uid: anna },
+    sid: 's',
+    userAgent: 'a',
+    isBackground: false,
+  } as Subscriber
   watches.arrive(
     session,
     { isAlone: true, isHidden: false, ts: 0 },
@@ -83,8 +89,25 @@ test('changes of what others see wait together until the user has paid, and the 
   const waiting: (() => void)[] = []
   const { watches, told, finish } = await arrived((then) => void waiting.push(then))
   finish()
-  for (const isHidden of [true, false, true]) watches.hide(anna, isHidden)
+  for (const agent of ['b', 'c', 'd']) watches.agentChanged(anna, agent)
   expect([waiting.length, told.get(topics[0]!)]).toEqual([1, [anna, 'a']])
   waiting.pop()?.()
+  expect(told.get(topics[0]!)).toEqual([anna, 'd'])
+})
+
+test('a user in debt hides at once, and causes no more work until they have paid to be seen again', async () => {
+  const waiting: (() => void)[] = []
+  const { watches, told, finish } = await arrived((then) => void waiting.push(then))
+  finish()
+  watches.hide(anna, true)
   expect(told.get(topics[0]!)).toEqual([anna, 'a', 'hidden'])
+  finish()
+  told.clear()
+  for (const isHidden of [false, true, false, true]) watches.hide(anna, isHidden)
+  expect([waiting.length, told.size]).toEqual([1, 0])
+  waiting.pop()?.()
+  expect(told.get(topics[0]!)).toEqual([anna, 'a', 'hidden'])
+  watches.hide(anna, false)
+  waiting.pop()?.()
+  expect(told.get(topics[0]!)).toEqual([anna, 'a'])
 })
