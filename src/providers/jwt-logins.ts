@@ -5,12 +5,12 @@ import type { Json } from '../chat/command.ts'
 import { notPastExit } from '../config/not-past-exit.ts'
 import { jsonInFile, readJsonFile } from '../config/settings-file.ts'
 import { tlsCureFor } from '../config/tls-cure.ts'
+import { SeldomLines } from '../limits.ts'
 import type { Clock, Logger } from '../ports.ts'
 import type { ProvedLogin } from '../session/login-providers.ts'
 import { malformed, refusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
 import { otherSystem } from './other-system.ts'
-import { SeldomLines } from './seldom-lines.ts'
 import type { JwtSettings } from './settings.ts'
 
 /** Longest token that is looked at, bytes. */

@@ -3,12 +3,12 @@ import { errors } from '../errors.ts'
 import type { ErrorCode } from '../errors.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { SeldomLines } from '../limits.ts'
 import type { Clock, Logger } from '../ports.ts'
 import type { ProvedLogin } from '../session/login-providers.ts'
 import { policyRefusal, refusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
 import { otherSystem } from './other-system.ts'
-import { SeldomLines } from './seldom-lines.ts'
 import type { RestSettings } from './settings.ts'
 
 /** How long the service may take, ms. */
