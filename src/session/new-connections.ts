@@ -1,6 +1,6 @@
 import type { Server, Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
-import { lruCache } from '../edge/lru-cache.ts'
+import { Advances } from '../edge/advances.ts'
 import { work } from '../edge/work-debts.ts'
 import type { WorkDebts } from '../edge/work-debts.ts'
 import { Shares } from '../limits.ts'
@@ -35,12 +35,6 @@ export interface Listeners {
   addressOf(socket: Socket): string | null
 }
 
-interface Advance {
-  ms: number
-  /** When `ms` was right, monotonic ms. */
-  at: number
-}
-
 /**
  * What serves each held connection of an address, oldest first. The newest begins first. Nobody sees that the client of a held
  * connection has given up: if the oldest began first, the address could spend all its share on those, and no login would come.
@@ -57,7 +51,7 @@ export class NewConnections {
   readonly metering: ReadMeterDeps
   readonly #listeners: Listeners
   readonly #deps: NewConnectionsDeps
-  readonly #advances = lruCache<string, Advance>(maxAddresses)
+  readonly #advances: Advances
   readonly #lines = new Map<string, Line>()
   readonly #shares = new Shares()
   readonly #paidFor = new WeakSet<Socket>()
@@ -68,6 +62,11 @@ export class NewConnections {
   constructor(listeners: Listeners, deps: NewConnectionsDeps) {
     this.#listeners = listeners
     this.#deps = deps
+    this.#advances = new Advances(deps.clock, {
+      maxMs: maxAdvanceMs,
+      forgottenPerS,
+      maxPayers: maxAddresses,
+    })
     this.metering = {
       get debts() {
         return deps.debts // those of the admin address change when the node has started
@@ -111,9 +110,7 @@ export class NewConnections {
     const { debts } = this.#deps
     if (debts.isInDebt(payer)) return
     const ofDebt = debts.relieve(this.#payerAt(address), takenOverMs)
-    const advance = this.#advanceOf(address)
-    const ofAdvance = Math.min(advance.ms, takenOverMs - ofDebt)
-    advance.ms -= ofAdvance
+    const ofAdvance = this.#advances.relieve(address, takenOverMs - ofDebt)
     debts.charge(payer, ofDebt + ofAdvance, false)
   }
 
@@ -127,19 +124,8 @@ export class NewConnections {
 
   #charge(address: string | null, ms: number): void {
     if (address === null) return
-    const advance = this.#advanceOf(address)
-    const advanced = Math.min(ms, maxAdvanceMs - advance.ms)
-    advance.ms += advanced
-    if (advanced < ms) this.#deps.debts.charge(this.#payerAt(address), ms - advanced, false)
-  }
-
-  #advanceOf(address: string): Advance {
-    const now = this.#deps.clock.monotonic()
-    let advance = this.#advances.get(address)
-    if (advance === undefined) this.#advances.set(address, (advance = { ms: 0, at: now }))
-    advance.ms = Math.max(0, advance.ms - ((now - advance.at) * forgottenPerS) / 1_000)
-    advance.at = now
-    return advance
+    const rest = this.#advances.uncovered(address, ms)
+    if (rest > 0) this.#deps.debts.charge(this.#payerAt(address), rest, false)
   }
 
   #payerAt(address: string): string {
