@@ -9,7 +9,7 @@ import { clientTopicName, kindOf, meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
-import type { Clock, Metrics, Timers } from '../ports.ts'
+import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
 import type { AskEntity } from './cards.ts'
@@ -67,6 +67,7 @@ export class Proxies {
     ask: AskEntity
     clock: Clock
     timers: Timers
+    logger: Logger
     metrics: Metrics
     backlogs: ProxyDeps['backlogs']
     debts: WorkDebts

@@ -1,7 +1,8 @@
 import { maxInvited } from '../chat/user-record.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { MemoryShare } from '../limits.ts'
-import type { Counter, Metrics } from '../ports.ts'
+import { MemoryShare, SeldomLines } from '../limits.ts'
+import type { Clock, Counter, Logger, Metrics } from '../ports.ts'
+import { Advances } from './advances.ts'
 import { work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
 
@@ -9,9 +10,13 @@ import type { WorkDebts } from './work-debts.ts'
 export const uncountedTopics = maxInvited + 512
 /** What a watch takes on the user's node if nobody else there has the topic, bytes. */
 export const watchBytes = 2_000
+/** Enough for a phone with 2,000 chats that loses its connection every 4 s. On a busy node, such a debt could take minutes to pay. */
+const advance = { maxMs: 1_000, forgottenPerS: 50, maxPayers: 16_384 }
 
 export interface WatchCostsDeps {
+  readonly clock: Clock
   readonly debts: WorkDebts
+  readonly logger: Logger
   readonly metrics: Metrics
   /** See Answering. The watches of long lists have twice as much. */
   readonly longAnswerBytes?: number
@@ -20,13 +25,19 @@ export interface WatchCostsDeps {
 /** One small request can cause thousands of watches. So their user pays for the work, and long lists share a bound of memory (P10). */
 export class WatchCosts {
   readonly #debts: WorkDebts
+  readonly #advances: Advances
   readonly #memory: MemoryShare
   readonly #refused: Counter
+  readonly #logger: Logger
+  readonly #lines: SeldomLines
   /** Bytes for the longest list that each user has had since they came. */
   readonly #taken = new Map<UserId, number>()
 
-  constructor({ debts, metrics, longAnswerBytes = Infinity }: WatchCostsDeps) {
+  constructor({ clock, debts, logger, metrics, longAnswerBytes = Infinity }: WatchCostsDeps) {
     this.#debts = debts
+    this.#logger = logger
+    this.#lines = new SeldomLines(clock)
+    this.#advances = new Advances(clock, advance)
     this.#memory = new MemoryShare(
       2 * longAnswerBytes,
       metrics.gauge('watch_bytes', 'Memory for the news of users with very many topics'),
@@ -44,6 +55,8 @@ export class WatchCosts {
     if (more <= 0) return true
     if (bytes > this.#memory.maxBytes - this.#memory.bytes - more) {
       this.#refused.add()
+      if (this.#lines.isDue('refused'))
+        this.#logger.warn({ uid, topics }, 'the heap has no room for the topics of a user')
       return false
     }
     this.#taken.set(uid, bytes)
@@ -59,7 +72,7 @@ export class WatchCosts {
 
   /** Nobody waits for the answer to such work. */
   charge(uid: UserId, what: 'listed' | 'watch', topics: number): void {
-    this.#debts.charge(uid, topics * work[what], false)
+    this.#debts.charge(uid, this.#advances.uncovered(uid, topics * work[what]), false)
   }
 
   whenPaid(uid: UserId, then: () => void): void {

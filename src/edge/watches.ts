@@ -253,7 +253,9 @@ export class Watches {
   /** False: the node has no room for so many topics. The user's sessions would miss news, so they are closed. */
   #makeRoom(uid: UserId, watching: Watching, topics: number): boolean {
     const sessions = [...watching.sessions.values()]
-    if (sessions.some(({ level }) => level === 'root')) return true
+    // Only root acts on behalf of others.
+    if (sessions.some(({ level, principal }) => level === 'root' || principal.uid !== uid))
+      return true
     if (this.#deps.costs.admits(uid, topics)) return true
     for (const session of sessions) session.tooSlow?.()
     return false
