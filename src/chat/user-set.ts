@@ -1,6 +1,7 @@
 import { fndTopic, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { limits } from '../limits.ts'
 import { J, P, selfTopicMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import { tellTags } from './aliases.ts'
@@ -182,6 +183,21 @@ function tellContacts({ uid, record, d }: MeTurn): void {
   for (const to of groups.concat(chats).slice(0, maxCardTopics)) {
     d.outbox.push({ to, fact: { kind: 'card-changed', uid } })
   }
+}
+
+/**
+ * A chat of two that enters the list has not heard of the cards before. The other user may show an old one: from before this user
+ * left, or the one with which the request began the chat. To be called before the list changes.
+ */
+export function missedCard(
+  uid: UserId,
+  { account, list }: UserRecord,
+  { topic, gone, at }: Extract<Fact, { kind: 'list' }>,
+): OutboxItem[] {
+  const left = list.get(topic)?.left ?? at
+  if (gone || left === 0 || kindOf(topic) !== 'p2p' || account?.state !== 'ok') return []
+  const isMissed = account.updated > Math.max(account.created, left - limits.requestDeadlineMs)
+  return isMissed ? [{ to: topic, fact: { kind: 'card-changed', uid } }] : []
 }
 
 function setSub(t: MeTurn, { user, mode }: NonNullable<SetCommand['sub']>): CtrlPart {

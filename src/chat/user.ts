@@ -25,7 +25,8 @@ import { getMe, getMeAfterSub } from './user-get.ts'
 import { audited, isByAdmin, withAudit } from './audit.ts'
 import { maxGroups, maxInvited, UserRecord } from './user-record.ts'
 import type { Account } from './user-record.ts'
-import { deleteUser, nameFree, revoke, setMe, setOwnWant, stateOf, tellState } from './user-set.ts'
+import { deleteUser, missedCard, nameFree, revoke, setMe, setOwnWant } from './user-set.ts'
+import { stateOf, tellState } from './user-set.ts'
 import type { MeTurn } from './user-set.ts'
 
 /** A user: the account, the list of topics, and the topic `me`. */
@@ -156,7 +157,8 @@ export class User implements Entity {
       const assumed = fact.suspended === true ? 'susp' : 'ok'
       const isAsking = !fact.gone || fact.former === true
       const isWrong = isAsking && account !== null && account.state !== assumed
-      const outbox = isWrong ? [{ to: fact.topic, fact: stateOf(this.name, account) }] : []
+      const outbox = missedCard(this.name, this.#record, fact)
+      if (isWrong) outbox.push({ to: fact.topic, fact: stateOf(this.name, account) })
       return { response: null, events: this.#listed(fact), outbox }
     }
     if (fact.kind === 'user-state' && account !== null) {

@@ -303,3 +303,34 @@ describe('the account', () => {
   test('nobody has no card', () =>
     expect(people().ask('usrAAAAAAAAAAB', { kind: 'card' })).toBeNull())
 })
+
+describe('the other side of a chat hears of a card that has changed', () => {
+  const rename = (w: World) => {
+    w.now += 10
+    w.run(ben, meTopic(ben), { kind: 'set', desc: { public: { fn: 'Benjamin' } } })
+  }
+  const hears = (w: World) =>
+    w.told.get(chat)!.some((it) => it.kind === 'pres' && it.what === 'upd' && it.onlyUser === anna)
+
+  test('while the request that begins the chat was under way', () => {
+    const w = people()
+    const facts = w.facts([anna, ben])
+    rename(w)
+    w.now += 1_000
+    w.run(anna, chat, { kind: 'sub', facts })
+    expect(hears(w)).toBe(true)
+  })
+
+  test('while its user had left the chat, but of no older one', () => {
+    const w = people()
+    rename(w)
+    w.now += 60_000
+    w.run(anna, chat, { kind: 'sub' })
+    expect(hears(w)).toBe(false)
+    w.run(ben, chat, { kind: 'leave', unsub: true })
+    w.run(ben, meTopic(ben), { kind: 'set', desc: { public: { fn: 'Benny' } } })
+    w.now += 60_000
+    w.run(ben, chat, { kind: 'sub' })
+    expect(hears(w)).toBe(true)
+  })
+})
