@@ -5,12 +5,13 @@ import { fates } from './drawn-fates.ts'
 import { playDrawn } from './drawn-links.ts'
 import { logins } from './drawn-logins.ts'
 import { members } from './drawn-members.ts'
+import { names } from './drawn-names.ts'
 import { presence } from './drawn-presence.ts'
 
 /** `CHAOS_SEEDS=a-b` plays other seeds. */
 const [first = 1, last = 4] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
 
-test.for(Object.entries({ calls, deletions, fates, logins, members, presence }))(
+test.for(Object.entries({ calls, deletions, fates, logins, members, names, presence }))(
   'in any order of links all ends well: %s',
   { timeout: 600_000 },
   async ([, story]) => {
