@@ -49,7 +49,8 @@ async function loggedIn(
     backlogs,
     vouching: { forLogin: async () => ({ token: 'T' }) },
     topics: {
-      ask: (_name: string, { kind }: { kind: string }) => kind === 'list' && never(),
+      ask: (_name: string, { kind }: { kind: string }) =>
+        kind === 'list' ? never() : kind === 'replaces',
       isSure: () => lease.isSure,
     },
     accounts: { nameOf, namesOf: async () => new Map() },

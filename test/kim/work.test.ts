@@ -19,6 +19,7 @@ const groupId = 'grpAbcDefGhiJk'
 const members = Array.from({ length: 100 }, (_, n) => userIdFromHalves(1, n + 1))
 const answers: Readonly<Record<string, unknown>> = {
   list: members.map(() => groupId),
+  replaces: true,
   row: { acs: { want: 47, given: 47 }, touched: 0 },
   topic: { owner: '', created: 0, members },
 }
