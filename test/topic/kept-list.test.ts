@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import { meTopic } from '../../src/ids/topic-name.ts'
+import { Scene } from '../conformance/topic.ts'
+
+// An app fetches its list once. From then on it knows only what it is told on `me`.
+
+/** Node 1 owns all. Ben has a chat with Anna, and a session on `me` on node 3. */
+async function scene() {
+  const made = await Scene.make({ nodes: 3, owner: 1, place: () => 2 }, 2)
+  const { a: anna, b: ben, chat, onMe: app } = await made.chatWithNews()
+  return { world: made.world, anna, ben, chat, app }
+}
+
+const quit = { kind: 'leave', unsub: true } as const
+
+test.for([true, false])('who comes back to a chat shows a new name, if any: %s', async (isNew) => {
+  const { world, anna, chat, app } = await scene()
+  await anna.me()
+  await anna.ask(chat, quit)
+  await world.settle()
+  if (isNew) await anna.ask(meTopic(anna.uid), { kind: 'set', desc: { public: { fn: 'new' } } })
+  await anna.sub(chat)
+  await world.settle()
+  expect(app.pres('upd')).toEqual(isNew ? [{ topic: 'me', src: anna.uid, what: 'upd' }] : [])
+})
