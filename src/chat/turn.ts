@@ -1,5 +1,5 @@
 import type { UserId } from '../ids/user-id.ts'
-import { J, modeChange } from './access-mode.ts'
+import { J, modeChange, modeText } from './access-mode.ts'
 import type { Actor } from './command.ts'
 import type { Env } from './entity.ts'
 import type { ModesEvent, PresEvent } from './event.ts'
@@ -63,8 +63,11 @@ export function tellModes(
   if (!target.reader) tellOthers(t, target, before === undefined, common)
   // Who blocks a topic hears nothing of what others do there.
   if (before === undefined || (uid !== actor.uid && (target.want & J) === 0)) return
-  d.events.push(pres('attached', 'acs', { ...common, onlyUser: uid }))
-  d.events.push(pres('watchers', 'acs', { ...common, onlyUser: uid }))
+  // So their apps may not know what they are given, and could not apply a change to it.
+  const unblocks = (target.want & ~before.want & J) !== 0
+  const own = unblocks ? { ...dacs, given: modeText(target.given) } : dacs
+  d.events.push(pres('attached', 'acs', { ...common, dacs: own, onlyUser: uid }))
+  d.events.push(pres('watchers', 'acs', { ...common, dacs: own, onlyUser: uid }))
 }
 
 /** Tells everybody concerned that `target` goes, or has gone. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { meTopic } from '../../src/ids/topic-name.ts'
-import { Scene } from '../conformance/topic.ts'
+import { group, Scene } from '../conformance/topic.ts'
 
 // An app fetches its list once. From then on it knows only what it is told on `me`.
 
@@ -22,4 +22,14 @@ test.for([true, false])('who comes back to a chat shows a new name, if any: %s',
   await anna.sub(chat)
   await world.settle()
   expect(app.pres('upd')).toEqual(isNew ? [{ topic: 'me', src: anna.uid, what: 'upd' }] : [])
+})
+
+test('who lifts a block is told what they were given meanwhile', async () => {
+  const { world, anna, ben, app } = await scene()
+  await ben.ask(group, { kind: 'set', sub: { mode: 'RWPS' } })
+  await anna.ask(group, { kind: 'set', sub: { user: ben.uid, mode: 'JRP' } })
+  await ben.sub(group)
+  await world.settle()
+  const changes = app.pres('acs').map(({ dacs }) => dacs)
+  expect(changes).toEqual([{ want: '-J' }, { want: '+J', given: 'JRP' }])
 })
