@@ -68,8 +68,15 @@ export class LostChanges {
   add(change: LostChange): void {
     const me = this.#deps.proxy(meTopic(change.uid))
     if (me === undefined) return
+    if (!change.gone) this.entered(change.uid, change.topic)
     this.#untold.set(keyOf(change.uid, change.topic), change)
     void this.#ask(change, me)
+  }
+
+  /** The topic is in the list. If the user's sessions were not told yet that it had left, they never are. */
+  entered(uid: UserId, topic: TopicName): void {
+    const untold = this.#untold.get(keyOf(uid, topic))
+    if (untold?.gone === true) this.#deps.proxy(meTopic(uid))?.receive(newsOfReturn(untold))
   }
 
   /** The stream has told the user's sessions how it is. */
@@ -127,11 +134,17 @@ export class LostChanges {
   }
 }
 
-/** Nothing if the topic says otherwise than the list. Then the list will change again, and that is told. */
-function tell(me: ProxyTopic, { topic, gone, wasReader }: LostChange, row: MeRow | null): void {
+/** If the topic says otherwise than the list, the list will change again, and that is told. */
+function tell(me: ProxyTopic, change: LostChange, row: MeRow | null): void {
+  const { topic, gone, wasReader } = change
   if (row === null || row.visits === true) {
     if (gone) me.receive(pres('attached', 'gone', { src: topic, srcChan: wasReader === true }))
-  } else if (!gone) me.receive(newsOfRow(topic, row))
+  } else me.receive(gone ? newsOfReturn(change) : newsOfRow(topic, row))
+}
+
+/** Apps still have the row of the stay before. This makes them fetch it again. */
+function newsOfReturn({ topic, wasReader }: LostChange): PresEvent {
+  return pres('attached', 'upd', { src: topic, srcChan: wasReader === true })
 }
 
 /** What makes apps add the topic to their list. */

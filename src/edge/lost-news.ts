@@ -2,6 +2,7 @@ import { J, P, R } from '../chat/access-mode.ts'
 import { maxSmallGroup } from '../chat/large-group.ts'
 import { dacsOf, pres } from '../chat/turn.ts'
 import { kindOf } from '../ids/topic-name.ts'
+import type { UserId } from '../ids/user-id.ts'
 import type { MemberModes } from '../wire/topic-messages.ts'
 import type { FanOut } from './fan-out.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
@@ -46,6 +47,15 @@ function tellRow(proxy: ProxyTopic, modes: MemberModes): void {
 export function tellLostNumber({ watchers }: ProxyTopic, fanOut: FanOut): void {
   if (watchers.size > maxSmallGroup) return
   fanOut.presToWatchers(pres('watchers', 'upd', { evenAttached: true, needs: J | R | P }))
+}
+
+/**
+ * The node did not know this member. If they still watch, they have left and are back, and their list has not said so. It may
+ * never do that, because it ends as it was. But their rights, marks and private data have begun anew, so apps must fetch the row.
+ */
+export function tellReturn(proxy: ProxyTopic, uid: UserId): void {
+  if (!proxy.known.has(uid) || kindOf(proxy.name) === 'me') return
+  proxy.receive(pres('watchers', 'upd', { onlyUser: uid, evenAttached: true }))
 }
 
 /** In full: apps apply each `acs` to the rights that they know, so no later one would mend them. */

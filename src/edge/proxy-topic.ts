@@ -14,7 +14,7 @@ import { evictAll, evictUser, takesOut } from './evictions.ts'
 import { FanOut, newsOf } from './fan-out.ts'
 import { type KnownMembers, knownMembersOf } from './known-members.ts'
 import { KnownWatchers } from './known-watchers.ts'
-import { tellLostNews, tellLostNumber } from './lost-news.ts'
+import { tellLostNews, tellLostNumber, tellReturn } from './lost-news.ts'
 import { lostSignals, type Speaker } from './lost-signals.ts'
 import { MemberRights } from './member-rights.ts'
 import type { MemberModes, Watcher } from '../wire/topic-messages.ts'
@@ -388,11 +388,12 @@ export class ProxyTopic {
   }
 
   #modes({ uid, want, given, member, reader = false }: Omit<ModesEvent, 'kind'>): void {
-    const changed = this.rights.reads(uid) !== reader
+    const before = this.rights.of(uid)
     const turns = this.rights.set(uid, want, given, member, reader)
     if (turns) this.#fanOut.pauseOrGoOn(this.sessions.ofUser(uid))
     if ((this.name as string) === uid) this.#deps.ownRights(uid, want & given)
-    if (!changed || !member) return
+    if (member && before === undefined) tellReturn(this, uid)
+    if (!member || (before?.reader ?? false) === reader) return
     sometimes(true, 'topic: a reader of a channel became a member, or a member a reader')
     for (const attachment of this.sessions.ofUser(uid)) attachment.asChan = reader
   }

@@ -63,7 +63,7 @@ export interface WatchesDeps {
   /** Tells all nodes of the user that the user works with that program. */
   agent(uid: UserId, userAgent: string): void
   after(ms: number, task: () => void): void
-  readonly lostChanges: Pick<LostChanges, 'add' | 'forget'>
+  readonly lostChanges: Pick<LostChanges, 'add' | 'entered' | 'forget'>
   readonly costs: Pick<WatchCosts, 'admits' | 'release' | 'charge' | 'whenPaid'>
 }
 
@@ -180,6 +180,7 @@ export class Watches {
     if (watching === undefined) return
     watching.changed?.add(topic)
     watching.channels?.delete(topic)
+    if (!gone) this.#deps.lostChanges.entered(uid, topic)
     this.#deps.lostChanges.forget(uid, topic)
     if (gone) {
       if (watching.topics.delete(topic)) this.#deps.unwatch(topic, uid)

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { meTopic } from '../../src/ids/topic-name.ts'
 import { group, Scene } from '../conformance/topic.ts'
+import { LateLinks } from './late-links.ts'
 
 // An app fetches its list once. From then on it knows only what it is told on `me`.
 
@@ -32,4 +33,45 @@ test('who lifts a block is told what they were given meanwhile', async () => {
   await world.settle()
   const changes = app.pres('acs').map(({ dacs }) => dacs)
   expect(changes).toEqual([{ want: '-J' }, { want: '+J', given: 'JRP' }])
+})
+
+test('the topic tells who has left and is back, if the news of their list are lost', async () => {
+  const { world, anna, ben, chat, app } = await scene()
+  world.groupOf(ben.uid).elect(2)
+  await world.settle()
+  const late = new LateLinks(world)
+  late.cut(2, 3)
+  await ben.ask(chat, quit)
+  await anna.sub(chat)
+  anna.publish(chat, 'come back')
+  await world.settle()
+  late.mend(2, 3)
+  late.mend(3, 2)
+  await world.settle()
+  expect(app.pres('gone')).toEqual([])
+  expect(app.pres('upd')).toEqual([{ topic: 'me', src: anna.uid, what: 'upd' }])
+})
+
+test('so does the node, if the user is back before it has told them that they had left', async () => {
+  const { world, anna, ben, app } = await scene()
+  const late = new LateLinks(world)
+  late.cut(1, 3)
+  await ben.ask(group, quit)
+  await world.settle()
+  const post = world.post.bind(world)
+  world.post = (from, to, message) => {
+    // The node has read the list, and asks the topic.
+    if (from === 3 && JSON.stringify(message).includes('"kind":"row"')) late.hold(3, 1)
+    return post(from, to, message)
+  }
+  late.mend(1, 3)
+  late.mend(3, 1)
+  await world.settle()
+  world.post = post
+  await anna.ask(group, { kind: 'set', sub: { user: ben.uid } })
+  await world.settle()
+  late.release(3, 1)
+  await world.settle()
+  expect(app.pres('gone')).toEqual([])
+  expect(app.pres('upd')).toEqual([{ topic: 'me', src: group, what: 'upd' }])
 })

@@ -25,7 +25,7 @@ async function arrived(pay = (then: () => void) => then()) {
     unwatch: (topic) => void told.delete(topic),
     agent() {},
     costs: { admits: () => true, release() {}, charge() {}, whenPaid: (_, then) => pay(then) },
-    lostChanges: { add: (change) => void lost.push(change), forget() {} },
+    lostChanges: { add: (change) => void lost.push(change), entered() {}, forget() {} },
     after: (ms, task) => void (ms === 1 && later.push(task)),
   })
   const session = {
