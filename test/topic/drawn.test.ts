@@ -3,6 +3,7 @@ import { calls } from './drawn-calls.ts'
 import { deletions } from './drawn-deletions.ts'
 import { fates } from './drawn-fates.ts'
 import { playDrawn } from './drawn-links.ts'
+import { lists } from './drawn-lists.ts'
 import { logins } from './drawn-logins.ts'
 import { members } from './drawn-members.ts'
 import { names } from './drawn-names.ts'
@@ -11,7 +12,7 @@ import { presence } from './drawn-presence.ts'
 /** `CHAOS_SEEDS=a-b` plays other seeds. */
 const [first = 1, last = 4] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
 
-test.for(Object.entries({ calls, deletions, fates, logins, members, names, presence }))(
+test.for(Object.entries({ calls, deletions, fates, lists, logins, members, names, presence }))(
   'in any order of links all ends well: %s',
   { timeout: 600_000 },
   async ([, story]) => {
