@@ -56,8 +56,8 @@ export class KimClient implements Translator {
   #rest: readonly FoundMessage[] = []
   #lastOfPage = 0n
   #awaitingPage: Cancel | null = null
-  /** Later logins replace this one. */
-  #isInPlace = false
+  /** From then on later logins replace this one, monotonic ms. */
+  #inPlaceAt = Infinity
   /** The client was told so. */
   #isReplaced = false
 
@@ -207,18 +207,18 @@ export class KimClient implements Translator {
 
   /** Tells earlier logins that they are replaced. False: they may not have heard it. */
   async #takePlace(): Promise<boolean> {
-    const { topics, timers } = this.#deps
+    const { topics, clock } = this.#deps
     const done = await topics.ask(this.#uid, { kind: 'replaces', ua: replaces + this.#client.sid })
-    if (this.#isInPlace) return true
+    if (this.#inPlaceAt < Infinity) return true
     // The answer may have overtaken the notice of an earlier login, so only the own notice counts.
-    timers.after(ownNoticeMs, () => (this.#isInPlace = true))
+    this.#inPlaceAt = clock.monotonic() + ownNoticeMs
     return done === true
   }
 
   /** Somebody has logged in to the account. Without this notice the client would come back for ever. */
   #replaced(by: string): void {
-    if (by === this.#client.sid) this.#isInPlace = true
-    else if (this.#isInPlace && !this.#isReplaced) {
+    if (by === this.#client.sid) this.#inPlaceAt = -Infinity
+    else if (this.#deps.clock.monotonic() >= this.#inPlaceAt && !this.#isReplaced) {
       this.#isReplaced = true
       const body = encodeBody(bodies.replaced, { channelId: this.#client.sid })
       this.#client.send(writePacket({ command: 'login.signin', flag: flags.push }, body))

@@ -43,7 +43,7 @@ async function loggedIn(
   } as unknown as TranslatedClient
   const kim = new KimClient(client, {
     timers: time,
-    clock: { now: () => Date.now() },
+    clock: { now: () => Date.now(), monotonic: () => 0 },
     tokens: { secret: kimSecret },
     maxPacketBytes: 1_024,
     backlogs,

@@ -40,7 +40,7 @@ async function connected(token = kimToken('ann')) {
   const timers = new VirtualTime()
   const services = {
     timers,
-    clock: { now: () => Date.now() },
+    clock: { now: () => Date.now(), monotonic: () => 0 },
     vouching: { forLogin: async () => ({ token: 'T' }), userOf: () => ask({ uid: members[0] }) },
     topics: { ask: askTopic, order: askTopic, isSure: () => true },
   } as unknown as ProtocolServices
