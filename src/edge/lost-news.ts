@@ -34,6 +34,7 @@ function tellRow(proxy: ProxyTopic, modes: MemberModes): void {
     const isMe = kindOf(proxy.name) === 'me'
     const about = isMe ? ({ src: 'me' } as const) : {}
     proxy.receive(pres(isMe ? 'attached' : 'watchers', 'upd', { ...whom, ...about, at }))
+    known.read = Math.min(known.read, read) // the user may have left and come back
   }
   // The marks of readers are never told.
   if (read > known.read && !isReader)

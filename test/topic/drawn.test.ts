@@ -20,3 +20,7 @@ test.for(Object.entries({ calls, deletions, fates, lists, logins, members, names
       expect(await playDrawn(story, seed), `seed ${seed}`).toEqual([])
   },
 )
+
+test('an app counts right after an unheard return and an unheard deletion', async () => {
+  expect(await playDrawn(lists, 721)).toEqual([])
+})
