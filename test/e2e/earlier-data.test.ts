@@ -43,6 +43,7 @@ const versions = [
   '0.3.25',
   '0.3.26',
   '0.3.27',
+  '0.3.28',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
