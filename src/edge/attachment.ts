@@ -81,8 +81,8 @@ export class Attachment implements Reader, KnownReader {
   /** Events between the session's request and the answer; null once it is live. */
   #held: TopicEvent[] | null = []
   #heldBytes = 0
-  /** News for `me` that wait until the session is live. */
-  #notices: (() => void)[] = []
+  /** News for `me` that wait until the session is live. `before`: the held event that came next. */
+  #notices: { readonly tell: () => void; before?: TopicEvent }[] = []
   /** Null until an answer makes news wait. */
   #news: HeldNews | null = null
   /** The value of ProxyTopic.announcements when the session last asked to enter. */
@@ -134,6 +134,8 @@ export class Attachment implements Reader, KnownReader {
     if (bytes > 0 && this.#heldBytes >= maxHeldBytes) return true
     this.#heldBytes += bytes
     this.#held.push(event)
+    const latest = this.#notices.at(-1)
+    if (latest !== undefined) latest.before ??= event
     if (this.#held.length <= maxHeldEvents) return true
     // Nothing would tell of a deletion again, so these go last.
     const oldest = this.#held.findIndex((other) => !isDeletion(other))
@@ -160,13 +162,22 @@ export class Attachment implements Reader, KnownReader {
   /** Calls `tell` when the session is live. `isUndoable`: and when it has the answers that are older. */
   notice(tell: () => void, isUndoable: boolean): void {
     if (this.live) return isUndoable && this.#news !== null ? this.#news.add(tell) : tell()
-    this.#notices.push(() => this.notice(tell, isUndoable))
+    this.#notices.push({ tell: () => this.notice(tell, isUndoable) })
     if (this.#notices.length > maxHeldEvents) this.#notices.shift()
   }
 
-  /** To be called when the session is live and has its events. */
-  tellNotices(): void {
-    for (const tell of this.#notices.splice(0)) tell()
+  /**
+   * Gives the held events of a session that has become live, and tells the notices between them as they came. Behind a `gone`, an
+   * older notice would bring its topic back into the list of an app.
+   */
+  *amongNotices(held: readonly TopicEvent[]): Generator<TopicEvent> {
+    const notices = this.#notices.splice(0)
+    for (const event of held) {
+      const count = notices.findIndex(({ before }) => before === event) + 1
+      for (const { tell } of notices.splice(0, count)) tell()
+      yield event
+    }
+    for (const { tell } of notices) tell()
   }
 
   /**

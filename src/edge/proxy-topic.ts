@@ -124,11 +124,10 @@ export class ProxyTopic {
     this.members ??= knownMembersOf(this.name, this.#deps.now(), held)
     this.#fanOut.pauseOrGoOn([attachment])
     if (attachment.since < seq || deletesMissed(held, seq)) this.behind(attachment, null)
-    for (const event of held) {
+    for (const event of attachment.amongNotices(held)) {
       if (event.kind !== 'data' || event.seq === attachment.since + 1)
         this.#fanOut.toSession(attachment, event)
     }
-    attachment.tellNotices()
     const low = attachment.isBehind ? cursor : Math.min(attachment.since, cursor)
     const high = Math.max(seq, cursor)
     if (low === high) return

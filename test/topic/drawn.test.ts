@@ -21,6 +21,9 @@ test.for(Object.entries({ calls, deletions, fates, lists, logins, members, names
   },
 )
 
-test('an app counts right after an unheard return and an unheard deletion', async () => {
-  expect(await playDrawn(lists, 721)).toEqual([])
+test.for([
+  ['counts right after an unheard return and an unheard deletion', 721],
+  ['drops a group from which its user is removed while it comes to `me`', 2_004],
+] as const)('an app %s', async ([, seed]) => {
+  expect(await playDrawn(lists, seed)).toEqual([])
 })
