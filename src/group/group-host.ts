@@ -293,7 +293,7 @@ export class GroupHost {
       const awake = this.#groups.size - countGroups(this.#groups.values(), this.#meters)
       if (this.#tickPace.isDue(awake))
         for (const it of this.#groups.values())
-          if (!it.isQuiescent && it.tick(this.#quiescence.backlogs.holds(it))) hangs = true
+          if (!it.isQuiescent && it.tick(this.#quiescence.congestion.holds(it))) hangs = true
       // If none is awake, only the heartbeats of this node need ticks.
       if (awake > 0 || hasSent) this.#ticker.pace(awake > 0 ? 1 : this.#quiescence.heartbeatTicks)
       // A leader with nothing to write would notice a hanging disk too late by itself.

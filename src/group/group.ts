@@ -210,7 +210,7 @@ export class Group {
 
   // --- called by the host ---
 
-  /** Returns true, now and then, if the log does not answer. All groups share it. `isHeld`: see backlogs.ts. */
+  /** Returns true, now and then, if the log does not answer. All groups share it. `isHeld`: see congestion.ts. */
   tick(isHeld = false): boolean {
     if (!this.isMuted && !isHeld) this.#raft.tick()
     this.#reads.tick()

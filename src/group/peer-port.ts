@@ -16,6 +16,6 @@ export interface PeerPort {
   postHeartbeats(to: RaftId, beats: readonly GroupMessage[]): void
   /** The heartbeat of this node, which counts for all quiescent groups (quiescence.ts). */
   postNodeHeartbeat(to: RaftId, heartbeat: NodeHeartbeat): void
-  /** Grows while bytes of a node that is up arrive, also within a message (backlogs.ts). Missing: it never does. */
+  /** Grows while bytes of a node that is up arrive, also within a message (congestion.ts). Missing: it never does. */
   bytesFrom?(node: RaftId): number
 }

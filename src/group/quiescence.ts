@@ -7,7 +7,7 @@ import { none } from '../raft/entry.ts'
 import { message } from '../raft/message.ts'
 import type { Message } from '../raft/message.ts'
 import type { LedQuietly, NodeHeartbeat } from '../wire/node-heartbeat.ts'
-import { Backlogs } from './backlogs.ts'
+import { Congestion } from './congestion.ts'
 import type { Group } from './group.ts'
 import type { GroupOptions } from './group-options.ts'
 import { confirmsRead } from './message-rules.ts'
@@ -52,7 +52,7 @@ export interface QuiescenceDeps {
 export class Quiescence {
   /** Ticks between two heartbeats of this node. Two fit into the shortest election timeout. */
   readonly heartbeatTicks: number
-  readonly backlogs: Backlogs
+  readonly congestion: Congestion
   readonly #deps: QuiescenceDeps
   readonly #pairs = new Map<RaftId, Pair>()
   /** Quiescent groups that follow, with the tick in which the node of their leader was heard last. */
@@ -71,7 +71,7 @@ export class Quiescence {
   constructor(deps: QuiescenceDeps) {
     this.#deps = deps
     this.heartbeatTicks = Math.floor((deps.options.electionTick - 1) / 2)
-    this.backlogs = new Backlogs(deps, this.heartbeatTicks)
+    this.congestion = new Congestion(deps, this.heartbeatTicks)
   }
 
   /**
@@ -90,7 +90,7 @@ export class Quiescence {
       if (pair.led.size > 0 && pair.confirmedAt <= confirmed) this.#giveUp(node, pair)
     }
     this.#watchReads(now)
-    this.backlogs.tick(now)
+    this.congestion.tick(now)
     // Otherwise leaders send heartbeats as seldom.
     if (this.heartbeatTicks <= options.heartbeatTick) return false
     if (now >= this.#lookAt) {
@@ -109,7 +109,7 @@ export class Quiescence {
   /** Takes the heartbeat of another node. */
   receive(from: RaftId, { confirms, list, groups }: NodeHeartbeat): void {
     const pair = this.#pair(from)
-    this.backlogs.heard(from)
+    this.congestion.heard(from)
     if (confirms !== 0 && confirms <= pair.sent) this.#confirmed(pair, confirms)
     if (groups.length > 0) pair.theirs = { list, groups }
     if (list === 0 || list !== pair.theirs.list) return
@@ -156,7 +156,7 @@ export class Quiescence {
     const pair = this.#pairs.get(node)
     if (pair !== undefined) this.#giveUp(node, pair)
     this.#pairs.delete(node)
-    this.backlogs.linkDown(node)
+    this.congestion.linkDown(node)
     for (const group of this.#heardAt.keys()) if (group.lead === node) this.wake(group)
   }
 
@@ -243,7 +243,7 @@ export class Quiescence {
       pair.sent = pair.led.size === 0 ? 0 : this.#deps.nextNumber()
       for (const [group, list] of pair.led) if (list === 0) pair.led.set(group, pair.sent)
     }
-    // A member sends one also if it has nothing to say, because one that is overdue shows a backlog.
+    // A member sends one also if it has nothing to say, because one that is overdue shows congestion.
     if (pair.sent === 0 && toConfirm === 0 && !this.#isMember) return
     pair.toConfirm = 0
     const groups = isChanged ? [...pair.led.keys()].map(ledQuietly) : []

@@ -52,7 +52,7 @@ test.for([
   expect([terms(), cluster.warnings]).toEqual([before, []])
 })
 
-test('a leader whose only follower has a backlog for it keeps its quorum', async () => {
+test('a leader whose link from its only follower is congested keeps its quorum', async () => {
   await linkedBy(1)
   cluster.kill(3)
   await cluster.linkDown(3)
@@ -61,7 +61,7 @@ test('a leader whose only follower has a backlog for it keeps its quorum', async
   expect([leaders(), cluster.warnings]).toEqual([[1, 2, 1], []])
 })
 
-test('a backlog confirms no read', async () => {
+test('congestion confirms no read', async () => {
   await linkedBy(1)
   flood(2)
   const answers: (number | null)[] = []
@@ -70,7 +70,7 @@ test('a backlog confirms no read', async () => {
   expect([answers, leaders()]).toEqual([[null], [1, 2, 1]])
 })
 
-test('a leader that falls silent in a backlog steps down and is replaced as soon as ever', async () => {
+test('a leader that falls silent on a congested link steps down and is replaced as soon as ever', async () => {
   await linkedBy(1)
   flood(2)
   await cluster.time.advance(900)
@@ -90,7 +90,7 @@ test('a group whose leader is gone elects, although the node of that leader keep
   expect(leaders()).toEqual([1, 2, expect.toBeOneOf([2, 3])])
 })
 
-test('a leader whose disk hangs in a backlog is replaced', async () => {
+test('a leader whose disk hangs on a congested link is replaced', async () => {
   await linkedBy(1)
   ;(cluster.node(1).log as MemoryLog).stall(true)
   flood(2)

@@ -16,7 +16,7 @@ const patience = 5
 /** Answers begin when the heartbeat is so many ticks late, and are repeated after as many. */
 const answerTicks = 2
 
-export interface BacklogsDeps {
+export interface CongestionDeps {
   readonly node: RaftId
   readonly options: Pick<GroupOptions, 'electionTick'>
   readonly groups: ReadonlyMap<GroupId, Group>
@@ -45,15 +45,15 @@ interface Inflow {
  * node keep coming. For so long its silence proves nothing. Groups that follow it do not count the time, and answer as if
  * they had got a heartbeat. Groups that are led here take it as answering. None of this confirms a read or an entry.
  */
-export class Backlogs {
-  readonly #deps: BacklogsDeps
+export class Congestion {
+  readonly #deps: CongestionDeps
   readonly #periodTicks: number
   readonly #patienceTicks: number
   readonly #inflows = new Map<RaftId, Inflow>()
   readonly #held = new Set<RaftId>()
 
   /** `periodTicks`: between two heartbeats of a node. */
-  constructor(deps: BacklogsDeps, periodTicks: number) {
+  constructor(deps: CongestionDeps, periodTicks: number) {
     this.#deps = deps
     this.#periodTicks = periodTicks
     this.#patienceTicks = patience * deps.options.electionTick
@@ -63,7 +63,7 @@ export class Backlogs {
   heard(node: RaftId): void {
     const dueAt = this.#deps.ticks() + this.#periodTicks
     const bytes = this.#deps.peers.bytesFrom?.(node) ?? 0
-    // Each heartbeat makes up for its period. One tick more, and the floor, let a delay be forgotten that was no backlog.
+    // Each heartbeat makes up for its period. One tick more, and the floor, let a delay be forgotten that was no congestion.
     const next = (this.#inflows.get(node)?.plannedAt ?? dueAt) + this.#periodTicks + 1
     const plannedAt = Math.min(Math.max(next, dueAt - 2 * this.#patienceTicks), dueAt)
     const inflow = { dueAt, plannedAt, bytes, bytesAt: dueAt, heldTo: 0, answeredAt: dueAt }
@@ -81,7 +81,7 @@ export class Backlogs {
       if (now - inflow.plannedAt <= this.#patienceTicks) this.#watch(node, inflow, now)
   }
 
-  /** True if this tick does not count for the group, because the heartbeats of its leader wait in a backlog. */
+  /** True if this tick does not count for the group, because the heartbeats of its leader wait on a congested link. */
   holds(group: Group): boolean {
     return this.#held.has(group.lead)
   }
@@ -112,7 +112,7 @@ export class Backlogs {
       if (group.lead === node) answers.push({ group: id, message: answer(self, node, term) })
       else if (group.isLeader && !group.isQuiescent) group.receive(answer(node, self, term))
     }
-    sometimes(answers.length > 0, 'group: heartbeats that waited in a backlog were answered')
+    sometimes(answers.length > 0, 'group: heartbeats that waited on a congested link were answered')
     if (answers.length > 0) peers.postHeartbeats(node, answers)
   }
 }
