@@ -350,22 +350,22 @@ export class Pauses {
   }
 }
 
-/** Anybody can cause failures, so the log tells of one kind of failure only this often, ms. */
-const lineEveryMs = 60_000
-
-/** Keeps strangers from filling the log. */
+/** Anybody can cause failures. This keeps them from filling the log. */
 export class SeldomLines {
   readonly #loggedAt = new Map<unknown, number>()
   readonly #clock: Clock
+  readonly #everyMs: number
 
-  constructor(clock: Clock) {
+  /** The log tells of one kind of failure at most once in `everyMs`. */
+  constructor(clock: Clock, everyMs = 60_000) {
     this.#clock = clock
+    this.#everyMs = everyMs
   }
 
   /** True: write the line now. Each `kind` is remembered for ever, so it must be nothing that a client has written. */
   isDue(kind: unknown): boolean {
     const now = this.#clock.monotonic()
-    if (now - (this.#loggedAt.get(kind) ?? -Infinity) < lineEveryMs) return false
+    if (now - (this.#loggedAt.get(kind) ?? -Infinity) < this.#everyMs) return false
     this.#loggedAt.set(kind, now)
     return true
   }

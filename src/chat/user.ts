@@ -25,8 +25,16 @@ import { getMe, getMeAfterSub } from './user-get.ts'
 import { audited, isByAdmin, withAudit } from './audit.ts'
 import { maxGroups, maxInvited, UserRecord } from './user-record.ts'
 import type { Account } from './user-record.ts'
-import { deleteUser, missedCard, nameFree, revoke, setMe, setOwnWant } from './user-set.ts'
-import { stateOf, tellState } from './user-set.ts'
+import {
+  deleteUser,
+  missedCard,
+  nameFree,
+  revoke,
+  setMe,
+  setOwnWant,
+  stateOf,
+  tellState,
+} from './user-set.ts'
 import type { MeTurn } from './user-set.ts'
 
 /** A user: the account, the list of topics, and the topic `me`. */

@@ -24,8 +24,8 @@ const maxCounted = 16_384
 export class GroupCounts {
   readonly #cards: Cards
   readonly #clock: Clock
-  /** Requests since the last card. Infinity: it has said yes. */
-  readonly #subs = lruCache<UserId, number>(maxCounted)
+  /** Requests since the user's last card, or `full` if that card has said yes. */
+  readonly #subs = lruCache<UserId, number | 'full'>(maxCounted)
 
   constructor(ask: AskEntity, clock: Clock) {
     this.#cards = new Cards(ask)
@@ -42,14 +42,14 @@ export class GroupCounts {
     if (kindOf(topic) !== 'grp' || from.level === 'root') return send(command)
     const { uid } = from
     const subs = this.#subs.get(uid) ?? 0
-    if (subs < uncheckedSubs) {
+    if (subs !== 'full' && subs < uncheckedSubs) {
       this.#subs.set(uid, subs + 1)
       return send(command)
     }
     const now = this.#clock.monotonic()
     void this.#cards.card(uid, payerOf(from), now + maxCardMs).then((card) => {
-      if (card !== undefined) this.#subs.set(uid, card?.hasMostGroups === true ? Infinity : 0)
-      const hasMostGroups = this.#subs.get(uid) === Infinity
+      if (card !== undefined) this.#subs.set(uid, card?.hasMostGroups === true ? 'full' : 0)
+      const hasMostGroups = this.#subs.get(uid) === 'full'
       send(hasMostGroups ? { ...command, hasMostGroups } : command, now + limits.requestDeadlineMs)
     })
   }

@@ -10,6 +10,7 @@ import type { BootId } from '../peer/identity.ts'
 import { PeerRequests } from '../peer/requests.ts'
 import type { Clock, Metrics, Timers } from '../ports.ts'
 import type { BusyTopics } from './busy-topics.ts'
+import { processCpuMs } from './system.ts'
 import type { TopicTrace } from './topic-trace.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
@@ -114,7 +115,6 @@ export class ClusterQuestions {
     const deps = this.#deps
     const { version, admin, metrics } = deps
     const { damage } = deps.store
-    const { user, system } = process.cpuUsage()
     return {
       ...deps.ready(),
       version,
@@ -129,7 +129,7 @@ export class ClusterQuestions {
       sent: metrics.value('session_frames_out_total'),
       requests: metrics.distribution('session_request_seconds'),
       syncs: metrics.distribution('disk_sync_seconds'),
-      cpuMs: Math.round((user + system) / 1_000),
+      cpuMs: Math.round(processCpuMs()),
       memoryBytes: memoryBytes(),
       heap: {
         liveBytes: metrics.value('heap_live_bytes'),

@@ -84,11 +84,6 @@ export class IdleMemory {
   }
 }
 
-export function processCpuMs(): number {
-  const { user, system } = process.cpuUsage()
-  return (user + system) / 1_000
-}
-
 /** Returns what an idle node does in each round. Its promise is never rejected. */
 export function shrinker(node: RunningNode, logger: Logger, load = loadTrim): () => Promise<void> {
   let loading: Promise<Trim> | undefined

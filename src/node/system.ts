@@ -39,6 +39,12 @@ export function realSystem(
   }
 }
 
+/** The processor time that all threads of this process have used, ms. */
+export function processCpuMs(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1_000
+}
+
 /** The last reading of the processor time, and when it was taken, ms. A reading is a system call, so it is used for 1 ms. */
 const cpu = { ms: 0, at: -Infinity }
 
@@ -48,9 +54,8 @@ export const realClock: Clock = {
   cpuTime() {
     const now = performance.now()
     if (now - cpu.at < 1) return cpu.ms
-    const { user, system } = process.cpuUsage()
     cpu.at = now
-    return (cpu.ms = (user + system) / 1_000)
+    return (cpu.ms = processCpuMs())
   },
 }
 

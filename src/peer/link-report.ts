@@ -1,5 +1,6 @@
 import { asError } from '../errors.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { SeldomLines } from '../limits.ts'
 import type { Clock, Counter, Logger, Metrics } from '../ports.ts'
 import { handshakeRefusals, type HandshakeRefusal } from './handshake.ts'
 
@@ -27,18 +28,17 @@ const slowCure =
  */
 export class LinkReport {
   readonly #logger: Logger
-  readonly #clock: Clock
+  readonly #lines: SeldomLines
   readonly #refused: Readonly<Record<HandshakeRefusal, Counter>>
   readonly #resets: Counter
   readonly #overflows: Counter
   readonly #oversize: Counter
   readonly #kept: Counter
   readonly #tlsRefusals: Counter
-  readonly #loggedAt = new Map<string, number>()
 
   constructor(logger: Logger, metrics: Metrics, clock: Clock) {
     this.#logger = logger
-    this.#clock = clock
+    this.#lines = new SeldomLines(clock, quietMs)
     const counters = (Object.keys(handshakeRefusals) as HandshakeRefusal[]).map(
       (reason): [HandshakeRefusal, Counter] => {
         const name = `peer_refused_${reason.replaceAll('-', '_')}_total`
@@ -67,7 +67,7 @@ export class LinkReport {
 
   refused(handshake: RefusedHandshake): void {
     this.#refused[handshake.reason].add()
-    if (!this.#mayTell(`${handshake.by} ${handshake.reason}`)) return
+    if (!this.#lines.isDue(`${handshake.by} ${handshake.reason}`)) return
     // Nodes that join at the same time may not have heard of each other yet.
     const level = handshake.reason === 'unknown-member' ? 'warn' : 'error'
     const cure = handshake.reason === 'bad-proof' ? { cure: otherSecretCure } : {}
@@ -92,7 +92,7 @@ export class LinkReport {
   }
 
   slow(node: NodeIndex, rttMs: number): void {
-    if (!this.#mayTell(`slow ${node}`)) return
+    if (!this.#lines.isDue(`slow ${node}`)) return
     this.#logger.warn(
       { node, rttMs: Math.round(rttMs), cure: slowCure },
       'peer: round trips take more than half an election timeout',
@@ -121,7 +121,7 @@ export class LinkReport {
   tlsRefused({ code, reason, message }: Error & { code?: string; reason?: string }): void {
     this.#tlsRefusals.add()
     const isPlain = code === 'ERR_SSL_WRONG_VERSION_NUMBER'
-    if (!this.#mayTell(isPlain ? 'no tls' : 'tls')) return
+    if (!this.#lines.isDue(isPlain ? 'no tls' : 'tls')) return
     this.#logger.error(
       isPlain
         ? { error: 'it does not speak TLS, and this node requires that', cure: noTlsCure }
@@ -133,20 +133,12 @@ export class LinkReport {
   bulkFailed(node: NodeIndex, error: unknown): void {
     const says = asError(error).message
     // Many groups send theirs at once to a node that lost its data, and are taken in one after the other.
-    const level = this.#mayTell(`bulk ${node}`) ? 'warn' : 'debug'
+    const level = this.#lines.isDue(`bulk ${node}`) ? 'warn' : 'debug'
     this.#logger[level]({ node, says }, 'peer: a bulk stream was not read to its end')
   }
 
   closedIncoming(peer: string, why: string): void {
     this.#logger.debug({ peer, why }, 'peer: incoming connection closed')
-  }
-
-  #mayTell(what: string): boolean {
-    const now = this.#clock.monotonic()
-    const loggedAt = this.#loggedAt.get(what)
-    if (loggedAt !== undefined && now - loggedAt < quietMs) return false
-    this.#loggedAt.set(what, now)
-    return true
   }
 }
 
