@@ -1,3 +1,4 @@
+import { sometimes } from '../assert.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { DataEvent, TopicEvent } from '../chat/event.ts'
 import type { Timers } from '../ports.ts'
@@ -192,6 +193,15 @@ export class Attachment implements Reader, KnownReader {
     this.isPaused = false
     this.visit++
     return held.filter((event) => event.kind !== 'data' || event.seq > since)
+  }
+
+  /** A live session has asked again, when the topic was at `seq`. True: it has less than it was sent, and goes back to `resume`. */
+  rewinds(resume: number, seq: number): boolean {
+    if (resume >= Math.min(seq, this.since)) return false
+    sometimes(true, 'topic: a session that is attached came with a cursor behind its place')
+    this.since = resume
+    this.visit++
+    return true
   }
 
   /** True if the session is live, gets what is pushed, and this is its next message. */

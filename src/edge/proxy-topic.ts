@@ -115,7 +115,7 @@ export class ProxyTopic {
   enter(attachment: Attachment, seq: number, resume = seq): void {
     if (attachment.live) {
       this.#fanOut.pauseOrGoOn([attachment])
-      if (resume < Math.min(seq, attachment.since)) this.#rewind(attachment, resume)
+      if (attachment.rewinds(resume, seq)) this.behind(attachment, null)
       return // it asked twice without waiting for the answer
     }
     const cursor = (this.#cursor ??= seq)
@@ -139,14 +139,6 @@ export class ProxyTopic {
     if (this.#backlog !== null) return this.receive({ kind: 'passed', seq: high })
     this.#backlog = [{ kind: 'passed', seq: high }]
     this.#deps.catchUp(this, low + 1, high + 1)
-  }
-
-  /** The session was attached already and has less than it was sent: that is sent again. */
-  #rewind(attachment: Attachment, to: number): void {
-    sometimes(true, 'topic: a session that is attached came with a cursor behind its place')
-    attachment.since = to
-    attachment.visit++
-    this.#deps.behind(this, attachment, null)
   }
 
   leave(sid: SessionId): Attachment | undefined {
