@@ -49,6 +49,8 @@ export class ProxyTopic {
   readonly #deps: ProxyDeps
   /** The last message that was passed on. Null until the owner has said where the stream begins. */
   #cursor: number | null = null
+  /** The highest place from which the cursor has gone back, for a session that entered. */
+  #rewoundFrom = 0
   /** The last message that was announced to watchers. Unlike the cursor it never goes back. */
   #announced = 0
   /** What waits for missed messages, or null. Its first event shows the gap, so a late page of an earlier one frees nothing. */
@@ -85,6 +87,11 @@ export class ProxyTopic {
 
   get cursor(): number {
     return this.#cursor ?? 0
+  }
+
+  /** Pulls go up to here. The proxy may be fetching messages again whose deletion by a user it has told already. */
+  get reached(): number {
+    return Math.max(this.cursor, this.#rewoundFrom)
   }
 
   // --- who listens ---
@@ -134,6 +141,7 @@ export class ProxyTopic {
     // The session entered at another place in the stream than where this node is, or this node lags
     // behind the owner.
     sometimes(true, 'topic: a session entered elsewhere in the stream')
+    this.#rewoundFrom = this.reached
     this.#cursor = low
     // Pages that reach further would overtake what waits here: perhaps somebody's eviction.
     if (this.#backlog !== null) return this.receive({ kind: 'passed', seq: high })

@@ -139,7 +139,7 @@ export class Pulls {
     for (const pull of line.pulls.values()) {
       const { topic, attachment } = pull
       if (!isCurrent(pull)) line.pulls.delete(topic.name)
-      else if (attachment.since >= topic.cursor) this.#caughtUp(line, pull)
+      else if (attachment.since >= topic.reached) this.#caughtUp(line, pull)
       else if (attachment.subscriber.isSlow) return // the session reports when it can take more
       else if (!this.#deps.hasOwner(topic)) this.#rest(sid) // its page would only hold up others
       else if (this.#asking >= maxPages) return void this.#waiting.add(sid)
@@ -162,7 +162,7 @@ export class Pulls {
   #ask(sid: SessionId, line: Line, pull: Pull): void {
     const { topic, attachment } = pull
     const low = attachment.since + 1
-    const high = Math.min(low + pull.size, topic.cursor + 1)
+    const high = Math.min(low + pull.size, topic.reached + 1)
     line.isAsking = true
     this.#asking++
     const isDeleted = attachment.deletedFromNow()

@@ -13,7 +13,8 @@ import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { liveHeap } from '../session/heap.ts'
 import { proxyWorld } from './proxy-world.ts'
-import type { Client, World } from './world.ts'
+import { Client } from './world.ts'
+import type { World } from './world.ts'
 
 // Large messages that wait at an edge are bounded by bytes, and all of them arrive in the end (P4, P10).
 
@@ -101,12 +102,12 @@ test('a session that ends gives back the memory of its pages', async () => {
   expect(await held()).toBe(2)
 })
 
-/** Holds back the messages of this kind to node 2. Call the result to let them go. */
-function holdBack(world: World, kind: number): () => void {
+/** Holds back the messages of this kind to a node. Call the result to let them go. */
+function holdBack(world: World, kind: number, node = 2): () => void {
   const post = world.post.bind(world)
   const held: (() => void)[] = []
   world.post = (from, to, m) =>
-    to === 2 && m[0] === kind ? held.push(() => post(from, to, m)) > 0 : post(from, to, m)
+    to === node && m[0] === kind ? held.push(() => post(from, to, m)) > 0 : post(from, to, m)
   return () => {
     world.post = post
     for (const go of held) go()
@@ -198,6 +199,24 @@ test('a message that did not wait for the answer to a {sub} does not come behind
   await world.settle()
   expect(late.pres('del')).toHaveLength(1)
   expect(seqs(late)).toEqual(upTo(44))
+})
+
+test('nor does it if another session enters, for which the proxy fetches that message again', async () => {
+  const { world, writer, reader } = await scene()
+  const letFetch = holdBack(world, topicKinds.catchUp, 1)
+  const letGo = holdBack(world, topicKinds.answer)
+  const [late, other] = [reader.beside('late'), new Client(world, 2, writer.uid, 'other')]
+  for (const client of [late, other]) client.send(group, { kind: 'sub' })
+  await world.settle()
+  for (let i = 0; i < 45; i++) writer.publish(group, large)
+  await world.settle()
+  reader.send(group, { kind: 'del', what: 'msg', delseq: [{ low: 45 }], hard: false })
+  await world.settle()
+  letGo()
+  await world.settle()
+  letFetch()
+  await world.settle()
+  expect([seqs(late), seqs(other)]).toEqual([upTo(44), upTo(45)])
 })
 
 test('if too much waits for the answer to a {sub}, the news of a deletion stays', () => {
