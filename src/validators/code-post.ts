@@ -99,6 +99,7 @@ export class CodePost implements CodeSender {
 
   /** Never rejects. The log names neither the code nor the address, and so no texts of errors. */
   async #attempt(way: Way, { message, tries }: Waiting): Promise<void> {
+    const isLast = this.#pauses.areOver
     try {
       await way.deliver(message)
       this.#count.sent.add()
@@ -110,8 +111,9 @@ export class CodePost implements CodeSender {
       const said = originalCode ?? (typeof code === 'string' ? code : cause?.code)
       const why = responseCode ?? status ?? said ?? name
       const facts = { method: message.meth, status: why, tries, cure: tlsCureFor(why) }
-      this.#logger.warn(facts, 'a code could not be sent')
-      const pauseMs = this.#pauses.areOver ? undefined : pausesMs[tries]
+      if (isLast) this.#logger.warn(facts, 'the stop gives up a code that could not be sent')
+      else this.#logger.warn(facts, 'a code could not be sent')
+      const pauseMs = isLast ? undefined : pausesMs[tries]
       // From 500 on, a mail server says that it never will take this message.
       if (pauseMs === undefined || Number(responseCode) >= 500) way.open--
       else this.#pauses.after(pauseMs, () => this.#enqueue(way, { message, tries: tries + 1 }))

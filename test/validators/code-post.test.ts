@@ -182,3 +182,20 @@ test('when the node stops, a code that waits for its next attempt has its last o
   await until('the end', () => post.open === 0)
   expect(counts.get('codes_failed_total')).toBe(2)
 })
+
+test('a code that is under way when the node stops has a last attempt, too, and the log tells its end', async () => {
+  const server = createServer((_request, response) => response.writeHead(503).end())
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => void server.close())
+  const tel = { webhook: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }
+  const lines: string[] = []
+  const logger = { ...silentLogger, warn: (_: object, line: string) => void lines.push(line) }
+  const post = new CodePost({ tel }, { ...deps(new Map()), timers: new VirtualTime(), logger })
+  post.send({ ...message, meth: 'tel', val: '+49301234567' })
+  post.hurry()
+  await until('the end', () => post.open === 0)
+  expect(lines).toEqual([
+    'a code could not be sent',
+    'the stop gives up a code that could not be sent',
+  ])
+})
