@@ -259,3 +259,13 @@ test('P10: when the reactions of a topic take too much memory, they can only be 
   expect(set(ben, 3, '␡')).toEqual([200])
   expect(set(anna, 2, '👍')).toEqual([200])
 })
+
+test('an administrator frees the room that one member has filled with reactions, and all messages stay', () => {
+  const w = reacted(3)
+  w.limits = { ...limits, maxBytesAboutMessages: 550 }
+  const set = () => codes(w.run(anna, team, { kind: 'set', react: { seq: 1, val: '👍' } }))
+  set()
+  expect(set()).toEqual([422])
+  w.ask(team, { kind: 'erase-traces', uid: ben, below: 4, admin: 'kim' })
+  expect(set()).toEqual([200])
+})
