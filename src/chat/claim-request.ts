@@ -9,7 +9,7 @@ export type ClaimRequest =
       readonly holder: UserId | TopicName
       /** The epoch of the holder (Claims). */
       readonly epoch: number
-      /** Whoever had it has it no longer: the name of a device. */
+      /** The name of a device, whose epochs are times. Whoever claimed it earlier has it no longer; up to 0.3.28: also later. */
       readonly takesOver?: true
       /** That holder has answered `alias-or-end`: what it claimed before this epoch is void. Owners up to 0.3.8 ignore it. */
       readonly takesFrom?: { readonly holder: UserId | TopicName; readonly before: number }

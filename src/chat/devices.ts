@@ -122,9 +122,10 @@ export class Devices {
     return own !== undefined && own.replaceAll('=', '') !== auth.replaceAll('=', '')
   }
 
-  /** Returns false if there was none. */
-  remove(id: string, at?: number, upTo = Infinity): boolean {
-    return this.#keep((it) => it.id !== id || (at !== undefined && it.at !== at) || it.at > upTo)
+  /** Returns false if there was none. A registration after `now` is that of a wrong clock, and does not count as later. */
+  remove(id: string, now: number, at?: number, upTo = Infinity): boolean {
+    const isLater = (it: Device): boolean => it.at > upTo && it.at <= now
+    return this.#keep((it) => it.id !== id || (at !== undefined && it.at !== at) || isLater(it))
   }
 
   /** Devices that the user has no longer, each once. */

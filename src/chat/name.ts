@@ -67,7 +67,7 @@ export class Name implements Entity {
     return draft(replies.topicNotFound)
   }
 
-  ask(ask: EntityRequest, _env: Env): EntityResult {
+  ask(ask: EntityRequest, env: Env): EntityResult {
     if (!isRequestOf('name', ask)) return respond(null)
     switch (ask.kind) {
       case 'login-find':
@@ -79,7 +79,7 @@ export class Name implements Entity {
       case 'login-move':
         return this.#move(ask)
       case 'name-claim':
-        return respond(this.#claim(ask))
+        return respond(this.#claim(ask, env.now))
       case 'name-find':
         return respond(this.#held?.holder ?? null)
       default:
@@ -163,7 +163,7 @@ export class Name implements Entity {
     return respond('ok', [{ to: uid, fact: { kind: 'secret-changed', ...asker, ...name } }])
   }
 
-  #claim(ask: Extract<EntityRequest, { kind: 'name-claim' }>): EntityResponse {
+  #claim(ask: Extract<EntityRequest, { kind: 'name-claim' }>, now: number): EntityResponse {
     const { holder, epoch, takesOver, takesFrom, restores } = ask
     const held = this.#held
     const claimed = held?.epoch ?? 0
@@ -177,7 +177,9 @@ export class Name implements Entity {
       takesFrom.holder === held?.holder &&
       claimed < takesFrom.before &&
       !held.restores
-    if (held !== null && !takesOver && !isVoid) return 'taken'
+    // A claim that has travelled for long must not undo a later login. An epoch in the future is that of a wrong clock.
+    const wins = takesOver && (epoch >= claimed || claimed > now)
+    if (held !== null && !wins && !isVoid) return 'taken'
     this.#set({ holder, epoch, ...(restores && { restores }) })
     return 'ok'
   }

@@ -147,7 +147,9 @@ export class User implements Entity {
       case 'device-add':
       case 'device-remove':
       case 'notice':
-        return respond(account?.state === 'ok' ? answerDevices(this.#record, account, ask) : null)
+        return respond(
+          account?.state === 'ok' ? answerDevices(this.#record, account, ask, env.now) : null,
+        )
       case 'serial':
         return respond(account === null ? null : account.state === 'ok' ? account.serial : 0)
       case 'account-create':
@@ -323,12 +325,13 @@ function answerDevices(
   { devices }: UserRecord,
   { serial }: Account,
   ask: Extract<EntityRequest, { kind: 'device-add' | 'device-remove' | 'notice' }>,
+  now: number,
 ): EntityResponse {
   if (ask.kind === 'notice') return devices.notice(ask.topic, ask.seen)
   if (ask.kind === 'device-remove') {
     const { id, at, upTo, auth } = ask
     if (auth !== undefined && devices.hasOtherKey(id, auth)) return 'taken'
-    return devices.remove(id, at, upTo)
+    return devices.remove(id, now, at, upTo)
   }
   if ((ask.serial ?? serial) < serial) return null
   devices.add(ask.device)

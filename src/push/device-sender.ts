@@ -33,7 +33,7 @@ const maxParkedPerUser = 256
 const parkedMs = 24 * 3_600_000
 
 /** A notice whose facts are so old is brought up to date before it is sent, ms. So is each that has failed. */
-const freshMs = 2_000
+export const freshMs = 2_000
 
 /** Without a reason `abort` makes an error with a stack. */
 const ended = 'ended'

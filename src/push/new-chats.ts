@@ -11,7 +11,8 @@ import { FromMemory, noDelivery } from './from-memory.ts'
 import type { FromMemoryDeps } from './from-memory.ts'
 import { plainTitle, shownName } from './notice.ts'
 import type { Notice } from './notice.ts'
-import { shownNameOf, memberRowOf, targetsOf, unreadElsewhere, wantsNotices } from './questions.ts'
+import { isStillListed, memberRowOf, shownNameOf, targetsOf } from './questions.ts'
+import { unreadElsewhere, wantsNotices } from './questions.ts'
 
 /** A message often follows at once, and then its notice is enough. So long this one waits for that, ms. */
 const waitMs = 3_000
@@ -99,7 +100,7 @@ export class NewChats {
     const sending = targets.devices.map((device) => {
       const notice: Notice = { ...facts, title: plainTitle(device.lang, 'chat') }
       return sender.send(uid, device, notice, noDelivery, async () =>
-        (await isDue()) ? notice : null,
+        (await isStillListed(ask, uid, topic, device)) && (await isDue()) ? notice : null,
       )
     })
     await Promise.all(sending)

@@ -6,13 +6,15 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { EventDelivery, Errand, Receiver } from '../partition/receiver.ts'
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
+import { freshMs } from './device-sender.ts'
 import type { DeviceSender, Update } from './device-sender.ts'
 import { someAtOnce } from '../limits.ts'
 import { leaveToLater, NoticeLook } from './look.ts'
 import type { Worth } from './look.ts'
 import { plainTitle, shownName, withoutText, wording } from './notice.ts'
 import type { HeadFacts, Notice } from './notice.ts'
-import { shownNameOf, memberRowOf, targetsOf, unreadElsewhere, wantsNotices } from './questions.ts'
+import { isStillListed, memberRowOf, shownNameOf, targetsOf } from './questions.ts'
+import { unreadElsewhere, wantsNotices } from './questions.ts'
 import type { Ask } from './questions.ts'
 import { ReaderTurns } from './reader-turns.ts'
 import { SecondLooks } from './second-looks.ts'
@@ -266,22 +268,33 @@ export class PushReceiver implements Receiver {
     const targets = this.#silent.has(topic, uid) ? undefined : await targetsOf(ask, uid, topic)
     if (targets === undefined) return [this.#silent.add(topic, uid, news.standsFor, errand)]
     if (targets === null || targets.devices.length === 0) return []
+    const listedAt = this.#deps.clock.monotonic()
     const badge = reader.unread + (await unreadElsewhere(ask, uid, topic, targets.noticed))
     const { delivery } = news
     return targets.devices.map((device) => {
       const whole = this.#noticeFor(news, reader, device, badge)
       const notice = news.isEdited ? withoutText(whole, device.lang) : whole
-      const update = this.#updateOf(delivery, uid, device, notice)
+      const update = this.#updateOf(delivery, uid, device, notice, listedAt)
       this.#deps.onNotice?.(topic, uid, device, notice)
       return this.#deps.sender.send(uid, device, notice, errand, update, news.knownAt)
     })
   }
 
-  /** A notice may wait for a day. It keeps only what is named here, and not the whole message. */
-  #updateOf(delivery: EventDelivery, uid: UserId, { lang }: Device, notice: Notice): Update {
+  /** A notice may wait for a day. It keeps only what is named here, and not the whole message. `listedAt`: when the account named the device, monotonic ms. */
+  #updateOf(
+    delivery: EventDelivery,
+    uid: UserId,
+    device: Device,
+    notice: Notice,
+    listedAt: number,
+  ): Update {
+    const { lang } = device
     return async () => {
       const { entity: topic } = delivery
       const { seq } = notice
+      const isFresh = this.#deps.clock.monotonic() - listedAt < freshMs
+      const isListed = isFresh || (await isStillListed(this.#deps.ask, uid, topic, device))
+      if (isListed === false) return null
       const row = await memberRowOf(this.#deps.ask, topic, uid)
       if (row === null || (row !== undefined && (!wantsNotices(row) || row.read >= row.seq)))
         return null
@@ -294,7 +307,7 @@ export class PushReceiver implements Receiver {
       if (!isUnread && row !== undefined && row.read >= seq) return null
       const isSame = isUnread && found.isEdited !== true && (await delivery.message()) !== null
       // If it is gone, it may have replaced the notice about an earlier message, which is still unread.
-      return isSame ? notice : withoutText(notice, lang)
+      return isSame && isListed ? notice : withoutText(notice, lang)
     }
   }
 

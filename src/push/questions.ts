@@ -1,7 +1,7 @@
 import { J, P, R } from '../chat/access-mode.ts'
 import type { EntityRequest, EntityResponse, MeRow } from '../chat/ask.ts'
 import type { UserCard } from '../chat/command.ts'
-import type { NoticeTargets } from '../chat/devices.ts'
+import type { Device, NoticeTargets } from '../chat/devices.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { shownName } from './notice.ts'
@@ -30,6 +30,20 @@ export function targetsOf(
   topic: TopicName,
 ): Promise<NoticeTargets | null | undefined> {
   return ask(uid, { kind: 'notice', topic, seen: [] }) as Promise<NoticeTargets | null | undefined>
+}
+
+/**
+ * False: the login on the device has ended. Its name may not say so: that hears of it later, or never if it was claimed again
+ * without the account. Undefined: no answer.
+ */
+export async function isStillListed(
+  ask: Ask,
+  uid: UserId,
+  topic: TopicName,
+  { id }: Device,
+): Promise<boolean | undefined> {
+  const targets = await targetsOf(ask, uid, topic)
+  return targets === undefined ? undefined : targets?.devices.some((it) => it.id === id) === true
 }
 
 /** What waits in the other topics about which the user had notices. */

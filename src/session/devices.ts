@@ -19,7 +19,7 @@ const underWay = new WeakMap<Session, Promise<unknown>>()
 
 /**
  * Notices of the user reach this device from now on, and those of whoever had it before do not. They end with a limited
- * login, unless a later one claims the device again. → as `device-add` | 'taken' (another user has this subscription, with another key)
+ * login, unless a later one claims the device again. → as `device-add` | 'taken' (another user has this subscription with another key, or has logged in there since)
  */
 export async function claimDevice(
   topics: Pick<Topics, 'order'>,
@@ -59,12 +59,12 @@ export function tellDevice(session: Session, before = ''): Promise<void> | null 
   const device: Device = { id, platform: platformOf(session), lang, at: clock.now(), sid }
   const tell = async (): Promise<void> => {
     // A device is lost without push, too: other nodes may have it, or this one later.
-    const removal = { kind: 'device-remove', id: before } as const
+    // The user may log in there again while the request travels, or is repeated.
+    const removal = { kind: 'device-remove', id: before, upTo: device.at } as const
     const remove = () =>
       owed.until(topics.order(uid, removal), { request: removal.kind, entity: uid })
     const isLost = before !== '' && (await remove()) instanceof Unanswered
-    // The user may log in there again meanwhile.
-    if (isLost && id === '') await insist(deps, uid, { ...removal, upTo: device.at })
+    if (isLost && id === '') await insist(deps, uid, removal)
     if (id === '') return
     if (options.takesDevices) await claimDevice(topics, session, device)
     else await takeFromOther(topics, uid, device)
@@ -84,11 +84,11 @@ export function tellDevice(session: Session, before = ''): Promise<void> | null 
 async function takeFromOther(
   topics: Pick<Topics, 'order'>,
   uid: UserId,
-  { id, keys }: Device,
+  { id, keys, at }: Device,
 ): Promise<EntityResponse | Unanswered> {
   const holder = await topics.order(deviceName(id), { kind: 'name-find' })
   if (typeof holder !== 'string' || holder === uid) return false
-  return topics.order(holder, { kind: 'device-remove', id, auth: keys?.auth ?? '' })
+  return topics.order(holder, { kind: 'device-remove', id, upTo: at, auth: keys?.auth ?? '' })
 }
 
 function platformOf({ platform, userAgent }: Session): string {

@@ -28,7 +28,7 @@ export class Phones {
   readonly warnings: object[] = []
   readonly #world: World
 
-  constructor(world: World, settings: object = {}) {
+  constructor(world: World, settings: object = {}, options: object = {}) {
     this.#world = world
     const folder = mkdtempSync(join(tmpdir(), 'flotilla-push-'))
     const push = join(folder, 'push.json')
@@ -46,7 +46,7 @@ export class Phones {
     const logger = { ...silentLogger, warn, child: () => logger }
     const system = { clock: time, timers: time, logger, metrics: noMetrics }
     const node = { ...system, random: seeded(1), keys: { pushKey: Buffer.alloc(32, 1) } }
-    const config = { options: { hooks: '', push, 'idle-timeout-ms': 60_000 } }
+    const config = { options: { hooks: '', push, 'idle-timeout-ms': 60_000, ...options } }
     const sides = world.nodes.map(({ topics: { hub, owner, overhearers } }) => {
       const deps = { config, node, hub, owner, overhearers, partitions }
       return deliverySideOf(deps as unknown as DeliverySideDeps)

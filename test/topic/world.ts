@@ -6,6 +6,7 @@ import { partitionOf } from '../../src/ids/routing-key.ts'
 import { clientTopicName, meTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
+import type { DeliveryOptions } from '../../src/partition/deliveries.ts'
 import { Partition } from '../../src/partition/partition.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Entry } from '../../src/raft/entry.ts'
@@ -169,8 +170,11 @@ export class WorldNode {
   up = true
   readonly store = new MemoryStore()
   readonly #partitions = new Map<number, Partition>()
+  /** Counts from the next election on. */
+  readonly outside: { deliveries: DeliveryOptions | null } = { deliveries: null }
 
   constructor(index: NodeIndex, world: World) {
+    const { outside } = this
     this.index = index
     const { time, partitions } = world
     this.topics = new TopicLayer({
@@ -220,6 +224,9 @@ export class WorldNode {
           callTimeoutS: 30,
           reactions: ['👍', '👎'],
           p2pDelete: true,
+        },
+        get deliveries() {
+          return outside.deliveries
         },
         listener: this.owner,
         carry: (target, messages, done) => this.hub.carry(id, target, messages, done),
