@@ -57,7 +57,8 @@ export class VirtualTime implements Clock, Timers {
     if (isStall) this.#now = end
     for (;;) {
       for (const task of this.#soon.splice(0)) task()
-      const next = this.#queue.toSorted((a, b) => a.at - b.at)[0]
+      let [next] = this.#queue
+      for (const other of this.#queue) if (other.at < next!.at) next = other
       if (next === undefined || next.at > end) break
       this.#queue = this.#queue.filter((other) => other !== next)
       this.#now = Math.max(this.#now, next.at)

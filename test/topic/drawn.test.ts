@@ -1,25 +1,36 @@
 import { expect, test } from 'vitest'
 import { calls } from './drawn-calls.ts'
 import { deletions } from './drawn-deletions.ts'
+import { events } from './drawn-events.ts'
 import { fates } from './drawn-fates.ts'
 import { playDrawn } from './drawn-links.ts'
 import { lists } from './drawn-lists.ts'
 import { logins } from './drawn-logins.ts'
 import { members } from './drawn-members.ts'
 import { names } from './drawn-names.ts'
+import { notices } from './drawn-notices.ts'
 import { presence } from './drawn-presence.ts'
 
 /** `CHAOS_SEEDS=a-b` plays other seeds. */
 const [first = 1, last = 4] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
 
-test.for(Object.entries({ calls, deletions, fates, lists, logins, members, names, presence }))(
-  'in any order of links all ends well: %s',
-  { timeout: 600_000 },
-  async ([, story]) => {
-    for (let seed = first; seed <= last; seed++)
-      expect(await playDrawn(story, seed), `seed ${seed}`).toEqual([])
-  },
-)
+test.for(
+  Object.entries({
+    calls,
+    deletions,
+    events,
+    fates,
+    lists,
+    logins,
+    members,
+    names,
+    notices,
+    presence,
+  }),
+)('in any order of links all ends well: %s', { timeout: 600_000 }, async ([, story]) => {
+  for (let seed = first; seed <= last; seed++)
+    expect(await playDrawn(story, seed), `seed ${seed}`).toEqual([])
+})
 
 test.for([
   ['counts right after an unheard return and an unheard deletion', 721],
