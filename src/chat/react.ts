@@ -1,6 +1,7 @@
 import { otherUser } from '../ids/topic-name.ts'
 import { J, P, R } from './access-mode.ts'
 import type { GetQuery, Json, SetCommand } from './command.ts'
+import { expiredIn } from './expiry.ts'
 import { clearMark } from './json-merge.ts'
 import type { Member } from './member.ts'
 import { refuseToPile } from './piles.ts'
@@ -68,8 +69,7 @@ export function getReactions(t: Turn, member: Member, { react = {} }: GetQuery):
   const { since = 0, before = 0, limit, ranges } = react
   if ((member.mode & R) === 0) return void d.parts.push(nothing('react'))
   const { reactions } = s.rare
-  const expired = s.times.expired(s.head, t.env.now)
-  const gone = expired === null ? [] : [expired]
+  const gone = expiredIn(s, t.env.now)
   const isShown = (seq: number): boolean =>
     seq >= s.head.kept && !isIn(gone, seq) && !s.deletions.isHidden(member.uid, seq)
   const most = atMost(limit, limits.maxListRows)

@@ -134,6 +134,20 @@ test('reactions go out of sight with a message whose time is over, before anythi
   expect(w.ask(team, { kind: 'import-reactions', seq: 1, reactions: [] })).toBe(false)
 })
 
+test('reactions to an edit go out of sight with the message that it edits, and not before', () => {
+  const w = reacted(0)
+  const edit = (seq: number) => w.run(anna, team, pub('y', { head: `{"replace":":${seq}"}` }))
+  w.run(anna, team, pub('stays'))
+  w.run(anna, team, { kind: 'set', aux: { keep: 60 } })
+  edit(1)
+  w.run(anna, team, pub('goes'))
+  w.now += 40_000
+  edit(3)
+  for (const seq of [2, 3, 4]) react(w, seq, ben)
+  w.now += 30_000
+  expect(w.run(anna, team, getReactions).parts).toMatchObject([{ value: [{ seq: 2 }] }])
+})
+
 test('the reactions of a deleted account go in pieces, and those of others stay', () => {
   const w = reacted(4_000)
   react(w, 7, anna)
