@@ -199,9 +199,10 @@ export class Conversation implements Entity {
     const { hasHiddenMembers } = s
     if (s.live && marks !== undefined) s.times.learn(marks, env.now, env.limits)
     // A topic that is not there may be getting its messages back.
-    if (s.live) s.trim(env.now, env.limits, env.isTimeInDoubt)
+    const expiry = s.live ? s.trim(env.now, env.limits, env.isTimeInDoubt) : null
     if (hasHiddenMembers) sweepMembers(t)
-    return respond(s.erase() || hasHiddenMembers, t.d.outbox)
+    const events = expiry === null ? [] : [expiry]
+    return { response: s.erase() || hasHiddenMembers, events, outbox: t.d.outbox }
   }
 
   #restore(

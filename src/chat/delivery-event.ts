@@ -81,7 +81,9 @@ function topicEventOf(event: TopicEvent, listed: ReadonlySet<string>): DeliveryE
     case 'pres': {
       const isForAll =
         event.what === 'del' && event.to === 'attached' && event.onlyUser === undefined
-      return isForAll ? { kind: 'deletion', ranges: event.delseq ?? [] } : null
+      return isForAll && event.isExpiry !== true
+        ? { kind: 'deletion', ranges: event.delseq ?? [] }
+        : null
     }
     default:
       return null

@@ -67,9 +67,9 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   if (command.files !== undefined) s.rare.attachments.add(seq, command.files)
   if (idempotencyKey === undefined) s.producers.add(uid, producer, n, seq, hash, env.now)
   else s.rare.sentKeys.add(idempotencyKey, seq, env.now)
-  s.written(seq, head, ts, env)
+  const expiry = s.written(seq, head, ts, env)
   const data: TopicEvent = { kind: 'data', seq, from: uid, ts, head, content, skipSid }
-  if (writtenAt !== undefined) return accepted(seq, [data])
+  if (writtenAt !== undefined) return accepted(seq, expiry === null ? [data] : [data, expiry])
   if (sender?.isOnlyInvited === true) acceptInvitation(s, sender, env.now)
   if (sender !== undefined && (mode & R) !== 0) wroteLast(s, sender, command.sendAt !== undefined)
   const events: TopicEvent[] = [
@@ -77,6 +77,7 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
     { kind: 'pres', to: 'watchers', what: 'msg', seq, act: uid, needs: J | R | P, anyOf: 0 },
   ]
   if (sender?.isUnknown === true) events.push(introduce(s, sender, env.now))
+  if (expiry !== null) events.push(expiry)
   if (isCall) events.push(...beginCall(s, seq, actor, command, env))
   return accepted(seq, events)
 }

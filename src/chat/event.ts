@@ -123,6 +123,8 @@ export interface PresEvent {
   readonly val?: string
   readonly clear?: number
   readonly delseq?: readonly SeqRange[]
+  /** Nobody has deleted these messages: their time is over. Hooks do not hear of that. */
+  readonly isExpiry?: true
   readonly ua?: string
   /** Of an `upd` on `me`: when it happened, ms. Only edges see it. Owners up to 0.3.24 do not say it. */
   readonly at?: number

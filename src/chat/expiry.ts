@@ -1,3 +1,6 @@
+import { R } from './access-mode.ts'
+import type { PresEvent } from './event.ts'
+import { wireRanges } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import type { TopicState } from './topic-state.ts'
 
@@ -9,4 +12,19 @@ export function expiredIn(s: TopicState, now: number): readonly Span[] {
   if (over === null) return none
   const hidden = [[[1, s.head.kept] as const], ...s.deletions.listsOf('')]
   return s.rareIfAny?.edits.expired(over, hidden, s.head.clear) ?? [over]
+}
+
+/** Apps ask only for what is behind the last deletion of which they have heard. So those that are attached must hear of this one. */
+export function expiryNotice(clear: number, spans: readonly Span[]): PresEvent {
+  const delseq = wireRanges(spans)
+  return {
+    kind: 'pres',
+    to: 'attached',
+    what: 'del',
+    clear,
+    delseq,
+    isExpiry: true,
+    needs: R,
+    anyOf: 0,
+  }
 }

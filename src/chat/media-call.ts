@@ -185,13 +185,14 @@ function say({ s, env, d }: Turn, call: MediaCall, webrtc: string, durationMs?: 
   const ts = env.writingTime
   const sender = from === '' ? undefined : s.members.subscribed(from)
   const seq = s.append({ from, ts, head, content })
-  s.written(seq, head, ts, env)
+  const expiry = s.written(seq, head, ts, env)
   if (sender !== undefined) wroteLast(s, sender, true)
   const news = { seq, needs: J | R | P, anyOf: 0, ...(from === '' ? {} : { act: from }) }
   d.events.push(
     { kind: 'data', seq, from, ts, head, content, skipSid: '' },
     { kind: 'pres', to: 'watchers', what: 'msg', ...news },
   )
+  if (expiry !== null) d.events.push(expiry)
 }
 
 function signal(

@@ -8,7 +8,8 @@ import { DeletionLog, maxDeletions } from './deletion-log.ts'
 import { isEditing } from './edits.ts'
 import type { Env, Row } from './entity.ts'
 import { Erasing, removeMessages } from './erasing.ts'
-import { expiredIn } from './expiry.ts'
+import type { PresEvent } from './event.ts'
+import { expiredIn, expiryNotice } from './expiry.ts'
 import { Members } from './members.ts'
 import type { Member } from './member.ts'
 import type { MediaCall } from './media-call.ts'
@@ -179,16 +180,16 @@ export class TopicState {
     return seq
   }
 
-  /** Keeps the books on a message that was stored, and trims what is not kept any more. */
+  /** Keeps the books on a message that was stored, and trims what is not kept any more. Returns what `trim` does. */
   written(
     seq: number,
     head: string | null,
     now: number,
     env: Pick<Env, 'limits' | 'isTimeInDoubt'>,
-  ): void {
+  ): PresEvent | null {
     if (head !== null && isEditing(head)) this.rare.edits.add(seq, head)
     this.times.wrote(seq, now, this.#touchedBefore, env.limits)
-    this.trim(now, env.limits, env.isTimeInDoubt)
+    return this.trim(now, env.limits, env.isTimeInDoubt)
   }
 
   /** Subscribes a user, perhaps again. Messages that are no longer kept do not count as unread. */
@@ -231,39 +232,37 @@ export class TopicState {
     return { clear: isCut ? clear : Math.max(clear, trim), spans: joinSpans([[1, kept], ...spans]) }
   }
 
-  /**
-   * Hides what `limits` no longer keep, as one delete transaction for everybody. Returns true if
-   * there was anything.
-   */
-  trim(now: number, limits: Retention, isTimeInDoubt = false): boolean {
+  /** Hides what `limits` no longer keep, as one delete transaction for everybody. Returns the notice of what has expired, if any. */
+  trim(now: number, limits: Retention, isTimeInDoubt = false): PresEvent | null {
     const { head } = this
-    if (!isTimeInDoubt) this.#expire(now)
+    const notice = isTimeInDoubt ? null : this.#expire(now)
     const kept = keptFrom(head, this.times, isTimeInDoubt ? -Infinity : now, limits)
-    if (kept === head.kept) return false
+    if (kept === head.kept) return notice
     assert(kept > head.kept && kept <= head.seq + 1, 'CHAT-9', { kept, head })
     head.kept = kept
     head.trim = nextClear(head, now)
     this.#headDirty = true
     this.deletions.dropBelow(kept)
     this.#rare?.attachments.release([[1, kept]])
-    return true
+    return notice
   }
 
   /**
    * Hides what members wanted to be gone by now. One delete transaction for everybody says all of it: it takes the place of
    * the one before.
    */
-  #expire(now: number): void {
+  #expire(now: number): PresEvent | null {
     const { head, times } = this
     const over = times.expired(head, now)
-    if (over === null) return
+    if (over === null) return null
     const spans = expiredIn(this, now)
-    if (spans.length === 0) return times.went(over[1], times.expiredBy)
-    nextClear(head, now)
+    const before = times.expiredBy
+    times.went(over[1], spans.length === 0 ? before : nextClear(head, now))
+    if (spans.length === 0) return null
     this.#headDirty = true
-    this.deletions.grow(times.expiredBy, { id: head.clear, uid: '', spans })
-    times.went(over[1], head.clear)
+    this.deletions.grow(before, { id: head.clear, uid: '', spans })
     this.#erase(spans, true)
+    return expiryNotice(head.clear, spans)
   }
 
   /** A deleted group whose members have not all been removed yet. They count for nothing. */

@@ -58,6 +58,7 @@ export class Sweeper {
   readonly #limits: ChatLimits
   readonly #ask: (name: string, ask: EntityRequest, sink: Sink<EntityResult>) => void
   readonly #broken: (error: unknown) => void
+  readonly #listener: DueTopicsDeps['listener']
   readonly #logger: Logger
   readonly #known = new Set<string>()
   /** Marks for the next sweep of topics that a look has found due, so for about `maxSharing` at most. */
@@ -84,6 +85,7 @@ export class Sweeper {
     this.#limits = deps.limits
     this.#ask = deps.ask
     this.#broken = deps.broken
+    this.#listener = deps.listener
     this.#logger = deps.logger
   }
 
@@ -180,7 +182,10 @@ export class Sweeper {
       else this.#lacking.add(name)
     }
     this.#ask(name, marks === undefined ? { kind: 'sweep' } : { kind: 'sweep', marks }, {
-      released: () => done(false),
+      released: ({ events }) => {
+        this.#listener.happened(name, events)
+        done(false)
+      },
       refused: (why) => {
         if (why === 'internal') this.#failed.set(name, this.#clock.monotonic() + leftAloneMs)
         done(true)
