@@ -4,6 +4,7 @@ import { deletions } from './drawn-deletions.ts'
 import { events } from './drawn-events.ts'
 import { fates } from './drawn-fates.ts'
 import { playDrawn } from './drawn-links.ts'
+import { later } from './drawn-later.ts'
 import { lists } from './drawn-lists.ts'
 import { logins } from './drawn-logins.ts'
 import { members } from './drawn-members.ts'
@@ -20,6 +21,7 @@ test.for(
     deletions,
     events,
     fates,
+    later,
     lists,
     logins,
     members,
