@@ -56,8 +56,8 @@ export class KimClient implements Translator {
   #rest: readonly FoundMessage[] = []
   #lastOfPage = 0n
   #awaitingPage: Cancel | null = null
-  /** From then on later logins replace this one, monotonic ms. */
-  #inPlaceAt = Infinity
+  /** From then on later logins replace this one, monotonic ms. Null: neither its notice nor the answer has come. */
+  #inPlaceAt: number | null = null
   /** The client was told so. */
   #isReplaced = false
 
@@ -170,10 +170,7 @@ export class KimClient implements Translator {
         if (status === statuses.unauthorized) return refuse(status, 'the token is not valid')
         if (status !== statuses.ok) return refuse(status, 'not now')
         const result = { channelId: this.#client.sid, account: this.#account }
-        this.#answer(header, answer, {
-          status: statuses.ok,
-          body: encodeBody(bodies.loggedIn, result),
-        })
+        this.#answer(header, answer, { status, body: encodeBody(bodies.loggedIn, result) })
         this.#state = 'open'
         for (const message of this.#early.splice(0)) this.said(this.#backlog.remove(message))
       },
@@ -209,7 +206,7 @@ export class KimClient implements Translator {
   async #takePlace(): Promise<boolean> {
     const { topics, clock } = this.#deps
     const done = await topics.ask(this.#uid, { kind: 'replaces', ua: replaces + this.#client.sid })
-    if (this.#inPlaceAt < Infinity) return true
+    if (this.#inPlaceAt !== null) return true
     // The answer may have overtaken the notice of an earlier login, so only the own notice counts.
     this.#inPlaceAt = clock.monotonic() + ownNoticeMs
     return done === true
@@ -217,8 +214,9 @@ export class KimClient implements Translator {
 
   /** Somebody has logged in to the account. Without this notice the client would come back for ever. */
   #replaced(by: string): void {
-    if (by === this.#client.sid) this.#inPlaceAt = -Infinity
-    else if (this.#deps.clock.monotonic() >= this.#inPlaceAt && !this.#isReplaced) {
+    const now = this.#deps.clock.monotonic()
+    if (by === this.#client.sid) this.#inPlaceAt = now
+    else if (this.#inPlaceAt !== null && now >= this.#inPlaceAt && !this.#isReplaced) {
       this.#isReplaced = true
       const body = encodeBody(bodies.replaced, { channelId: this.#client.sid })
       this.#client.send(writePacket({ command: 'login.signin', flag: flags.push }, body))
