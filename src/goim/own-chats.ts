@@ -27,11 +27,14 @@ export class OwnChats {
   /** For each chat: up to which message the user has had all. Whoever leaves a chat loses their received mark there. */
   readonly #had = new Map<string, number>()
   readonly #marks = new Map<string, number>()
+  /** When the connection began, ms. */
+  readonly #cameAt: number
 
   constructor(client: TranslatedClient, services: ProtocolServices, uid: UserId) {
     this.#client = client
     this.#services = services
     this.#uid = uid
+    this.#cameAt = services.clock.now()
   }
 
   /** Looks for what was missed. */
@@ -80,7 +83,7 @@ export class OwnChats {
     const row = answer as MeRow | null
     const first = this.#firsts.get(chat) ?? heard // another one may have come meanwhile
     const isOld = row === null || row.touched < this.#services.clock.now() - missedForMs
-    if (row !== null) this.#hasHad(chat, row.missedAfter ?? Math.max(row.recv, row.seq - maxMissed))
+    if (row !== null) this.#hasHad(chat, this.#passedIn(chat, row))
     const missedAfter = isOld ? Infinity : (this.#had.get(chat) ?? 0)
     const cursor = Math.min(missedAfter, first - 1)
     const isNothingNew = first === Infinity && cursor >= (row?.seq ?? 0)
@@ -92,8 +95,16 @@ export class OwnChats {
     this.#client.request('sub', { topic: chat }, answered, { cursor, attachOnly: true })
   }
 
+  /** Up to which message the client needs none. Other devices raise the received mark, so that counts only for what is older than the connection. */
+  #passedIn(chat: string, row: MeRow): number {
+    const oldest = row.seq - maxMissed
+    const marked = row.missedAfter ?? Math.max(row.recv, oldest)
+    const isFollowed = this.#had.has(chat) || (row.joined ?? 0) > this.#cameAt
+    return isFollowed ? Math.min(marked, oldest) : marked
+  }
+
   #hasHad(chat: string, seq: number): void {
-    if (seq > (this.#had.get(chat) ?? 0)) this.#had.set(chat, seq)
+    this.#had.set(chat, Math.max(seq, this.#had.get(chat) ?? 0))
     if (this.#had.size > maxRemembered) this.#had.delete(this.#had.keys().next().value ?? '')
   }
 

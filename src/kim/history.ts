@@ -7,6 +7,8 @@ import type { UserId } from '../ids/user-id.ts'
 import type { CtrlObject, DataObject, ProtocolServices } from '../session/client-protocol.ts'
 import { askAgain, isPassing, liveCursor } from '../session/translated-client.ts'
 import type { TranslatedClient } from '../session/translated-client.ts'
+import { Beginnings } from './beginnings.ts'
+import type { Beginning } from './beginnings.ts'
 import { cutTo, kimContentOf, convertedTo, withoutContent } from './contents.ts'
 import type { KimContent } from './contents.ts'
 import { FoundMessages, maxFound, maxOfChat } from './found-messages.ts'
@@ -39,8 +41,7 @@ class Stream {
   entered = Promise.resolve(200)
   /** Behind which message it begins. */
   begins = 0
-  /** What it brings, but is older than the login or the membership: messages up to a number and before a time, ms. */
-  old: { readonly upTo: number; readonly before: number } | null = null
+  old: Beginning['old'] = null
   /** The last message that it has brought. */
   last = 0
   /** The received mark that this client has set. */
@@ -57,7 +58,7 @@ export class KimHistory {
   readonly #unmarked: bigint[] = []
   /** Nothing is kept of other topics: a client may name any number of them. */
   readonly #streams = new Map<string, Stream>()
-  readonly #loggedInAt: number
+  readonly #beginnings: Beginnings
   #reading: {
     readonly topic: string
     readonly found: Map<number, DataObject>
@@ -69,7 +70,7 @@ export class KimHistory {
   /** `loggedInAt`: by the clock of an owner, ms. */
   constructor(client: TranslatedClient, services: ProtocolServices, uid: UserId, loggedInAt = 0) {
     this.#uid = uid
-    this.#loggedInAt = loggedInAt
+    this.#beginnings = new Beginnings(loggedInAt)
     this.#client = client
     this.#services = services
   }
@@ -183,10 +184,7 @@ export class KimHistory {
     return stream.entered
   }
 
-  /**
-   * Behind which message a stream begins, `latest` at most. News on `me` may name only the last of several messages, or come
-   * too late. So it begins with what none of the user's devices has had. Undefined: no answer came.
-   */
+  /** Behind which message a stream begins, `latest` at most. Undefined: no answer came. */
   async #cursorOf(topic: string, latest: number): Promise<number | undefined> {
     const resolved = resolveTopic(topic, this.#uid)
     if (!('name' in resolved)) return latest
@@ -195,12 +193,10 @@ export class KimHistory {
     const row = (await this.#services.topics.ask(resolved.name, ask)) as MeRow | null | undefined
     if (row === undefined) return undefined
     if (row === null || row.visits === true) return latest
-    const upTo = Math.min(row.seq, latest)
-    const before = Math.max(this.#loggedInAt, row.joined ?? 0)
-    if (row.touched < before) return upTo
+    const { cursor, old } = this.#beginnings.of(resolved.name, row, latest)
     const stream = this.#streams.get(topic)
-    if (stream !== undefined) stream.old = { upTo, before }
-    return Math.min(row.missedAfter ?? upTo, upTo)
+    if (stream !== undefined) stream.old = old
+    return cursor
   }
 
   /** There was a message in a topic while the session was not attached to it. The stream begins with that, or earlier. */
@@ -244,6 +240,7 @@ export class KimHistory {
     if (!Array.isArray(list)) return undefined
     const topics = (list as TopicName[]).filter((topic) => ['p2p', 'grp'].includes(kindOf(topic)))
     const since = id > 0n ? timeIn(id) : this.#services.clock.now() - firstMs
+    if (isIndex) this.#beginnings.listed(topics, since)
     const ask = { kind: 'row', uid, maxMissed: maxOfChat } as const
     const found = new FoundMessages()
     for (let at = 0; at < topics.length; at += rowsAtOnce) {
@@ -254,6 +251,7 @@ export class KimHistory {
       for (const [i, answer] of rows.entries()) {
         if (answer === undefined) return undefined
         const row = answer as MeRow | null
+        if (isIndex) this.#beginnings.reached(some[i] as TopicName, row?.seq ?? 0)
         if (row === null || row.touched < since) continue
         const low = id > 0n ? 1 : (row.missedAfter ?? row.recv) + 1
         const topic = clientTopicName(some[i] as TopicName, uid, row.chan === true)

@@ -1,0 +1,51 @@
+import type { MeRow } from '../chat/ask.ts'
+import { maxOfChat } from './found-messages.ts'
+
+export interface Beginning {
+  /** Behind which message the stream begins. */
+  readonly cursor: number
+  /** What it brings, but is no push: messages up to a number and before a time, ms. */
+  readonly old: { readonly upTo: number; readonly before: number } | null
+}
+
+/**
+ * Where the streams of a connection begin. News on `me` may name only the last of several messages, or come too late. The
+ * received mark does not tell what this client lacks, because the user's other devices raise it. So a stream goes on from the index.
+ */
+export class Beginnings {
+  readonly #loggedInAt: number
+  /** The first index: from which time on it lists, ms, and the last message of each chat in the user's list. Null: there was none. */
+  #index: { readonly since: number; readonly lasts: Map<string, number> } | null = null
+
+  /** `loggedInAt`: by the clock of an owner, ms. */
+  constructor(loggedInAt: number) {
+    this.#loggedInAt = loggedInAt
+  }
+
+  /** An index begins with these chats. */
+  listed(topics: readonly string[], since: number): void {
+    this.#index ??= { since, lasts: new Map(topics.map((topic) => [topic, notYet])) }
+  }
+
+  /** It has found the last message of one of them. */
+  reached(topic: string, seq: number): void {
+    if (this.#index?.lasts.get(topic) === notYet) this.#index.lasts.set(topic, seq)
+  }
+
+  /** `latest`: the stream must bring all behind this message. */
+  of(topic: string, row: MeRow, latest: number): Beginning {
+    const upTo = Math.min(row.seq, latest)
+    // A chat comes into the list a little after it has begun. The index has none of its messages then.
+    const index = this.#index
+    const isNew = index !== null && !index.lasts.has(topic)
+    const since = isNew ? Math.min(index.since, this.#loggedInAt) : this.#loggedInAt
+    const before = Math.max(since, row.joined ?? 0)
+    if (row.touched < before) return { cursor: upTo, old: null }
+    const indexed = isNew ? 0 : (index?.lasts.get(topic) ?? notYet)
+    const cursor = Math.min(upTo, row.missedAfter ?? upTo, Math.max(indexed, row.seq - maxOfChat))
+    return { cursor, old: { upTo, before } }
+  }
+}
+
+/** Beyond every message, so only the received mark counts. */
+const notYet = Number.MAX_SAFE_INTEGER

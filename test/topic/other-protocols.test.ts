@@ -1,0 +1,81 @@
+import { expect, test } from 'vitest'
+import { p2pName } from '../../src/ids/topic-name.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
+import { group, Scene } from '../conformance/topic.ts'
+import { pass } from './drawn-links.ts'
+import { Gate, GoimLine, KimLine } from './drawn-phones.ts'
+import { LateLinks } from './late-links.ts'
+
+// Clients of KIM and goim at the third node, while news do not reach them. The first node owns everything.
+
+async function cluster() {
+  const scene = await Scene.make({ nodes: 3, owner: 1, place: () => 1 }, 2)
+  const { world } = scene
+  const [ann, ben] = [scene.client(0), scene.client(1)]
+  const gate = new Gate(world, 3)
+  /** Connects a client of Ben's. What it gives tells the texts that the client shows. */
+  const connect = async (protocol: string, cursor = 0n): Promise<() => Promise<unknown[]>> => {
+    const line = protocol === 'kim' ? new KimLine(gate, cursor) : new GoimLine(gate, ben.uid, '')
+    if (line instanceof KimLine) await line.logIn('user1')
+    await pass(world, 300)
+    return async () => {
+      await pass(world, 5_000)
+      if (line instanceof GoimLine) return line.shown
+      void line.fetch()
+      await pass(world, 300)
+      return line.shown.map((id) => line.texts.get(id))
+    }
+  }
+  const say = async (client: typeof ann, topic: TopicName, text: string): Promise<void> => {
+    await client.sub(topic)
+    const id = client.publish(topic, text)
+    await pass(world, 100)
+    expect(client.answer(id).code).toBe(202)
+  }
+  const chat = p2pName(ann.uid, ben.uid)
+  return { world, late: new LateLinks(world), ann, ben, chat, connect, say }
+}
+
+test.for([
+  ['kim', 'group'],
+  ['kim', 'chat'],
+  ['kim', 'new chat'],
+  ['goim', 'chat'],
+  ['goim', 'new chat'],
+] as const)(
+  'a client of %s gets what its user has answered in a %s on another device',
+  async ([protocol, kind]) => {
+    const { late, ann, ben, chat, connect, say } = await cluster()
+    const topic = kind === 'group' ? group : chat
+    if (kind !== 'new chat') {
+      await say(ann, topic, 'long ago')
+      await say(ben, topic, 'I know')
+    }
+    const shown = await connect(protocol)
+    late.cut(1, 3)
+    await say(ann, topic, 'lunch?')
+    await say(ben, topic, 'yes')
+    await say(ann, topic, 'at noon')
+    late.mend(1, 3)
+    late.mend(3, 1)
+    expect(await shown()).toEqual(['lunch?', 'at noon'])
+  },
+)
+
+test.for(['kim', 'goim'])(
+  'a client of %s gets a chat that began before its login, and comes into the list after it',
+  async (protocol) => {
+    const { world, ann, chat, connect, say } = await cluster()
+    const { hub } = world.node(1)
+    const carry = hub.carry.bind(hub)
+    const facts: Parameters<typeof carry>[] = []
+    hub.carry = (...all) => void facts.push(all)
+    ann.send(chat, { kind: 'sub' })
+    await pass(world, 5_000)
+    for (const text of ['hello', 'again']) await say(ann, chat, text)
+    const shown = await connect(protocol)
+    hub.carry = carry
+    for (const all of facts) carry(...all)
+    expect(await shown()).toEqual(['hello', 'again'])
+  },
+)
