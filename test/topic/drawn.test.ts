@@ -11,6 +11,7 @@ import { members } from './drawn-members.ts'
 import { names } from './drawn-names.ts'
 import { notices } from './drawn-notices.ts'
 import { presence } from './drawn-presence.ts'
+import { protocols } from './drawn-protocols.ts'
 
 /** `CHAOS_SEEDS=a-b` plays other seeds. */
 const [first = 1, last = 4] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
@@ -28,6 +29,7 @@ test.for(
     names,
     notices,
     presence,
+    protocols,
   }),
 )('in any order of links all ends well: %s', { timeout: 600_000 }, async ([, story]) => {
   for (let seed = first; seed <= last; seed++)
