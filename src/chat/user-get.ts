@@ -105,7 +105,8 @@ function list({ account, record, d }: MeTurn, query: GetQuery, word: GetWord = '
   for (const [topic, { updated, left }] of record.list) {
     if (only !== undefined && topic !== only) continue
     if (left === 0) topics.push({ topic, updated })
-    else if (ims !== undefined && left > ims) topics.push({ topic, updated, deleted: left })
+    else if (only !== undefined || (ims !== undefined && left > ims))
+      topics.push({ topic, updated, deleted: left })
   }
   if (topics.length === 0) return void d.parts.push(nothing(word))
   topics.sort((a, b) => b.updated - a.updated || (a.topic < b.topic ? -1 : 1))

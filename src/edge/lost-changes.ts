@@ -1,4 +1,4 @@
-import type { MeRow } from '../chat/ask.ts'
+import type { EntityResponse, MeRow } from '../chat/ask.ts'
 import type { SessionId } from '../chat/command.ts'
 import type { PresEvent } from '../chat/event.ts'
 import { dacsOf, pres } from '../chat/turn.ts'
@@ -12,7 +12,7 @@ import type { ProxyTopic } from './proxy-topic.ts'
 
 /** Questions about lost changes that a node has under way. Above: they wait, and users take turns. */
 const maxQuestions = 16
-/** Pause before a question that has failed is asked again, ms. */
+/** Pause before a question is asked again that has failed, or whose answer the list contradicts, ms. */
 const askAgainMs = 1_000
 /** The longest time that a `gone` waits for the topic's answer, ms. Above: it is told, and is nearly always true. */
 const maxDoubtMs = limits.requestDeadlineMs
@@ -76,7 +76,9 @@ export class LostChanges {
   /** The topic is in the list. If the user's sessions were not told yet that it had left, they never are. */
   entered(uid: UserId, topic: TopicName): void {
     const untold = this.#untold.get(keyOf(uid, topic))
-    if (untold?.gone === true) this.#deps.proxy(meTopic(uid))?.receive(newsOfReturn(untold))
+    if (untold?.gone !== true) return
+    // Apps still have the row of the stay before. This makes them fetch it again.
+    this.#deps.proxy(meTopic(uid))?.receive(newsOfChange('upd', untold))
   }
 
   /** The stream has told the user's sessions how it is. */
@@ -109,8 +111,7 @@ export class LostChanges {
     })
     if (!isOpen()) return
     if (doubt.isOvertaken) return void this.#settle(uid, topic, doubt)
-    const own = (row ?? null) as MeRow | null
-    this.#end(key, own?.visits === true ? null : own)
+    this.#end(key, rowOfMember(row))
   }
 
   #end(key: string, row: MeRow | null): void {
@@ -121,30 +122,30 @@ export class LostChanges {
   }
 
   async #ask(change: LostChange, me: ProxyTopic): Promise<void> {
-    const { uid, topic } = change
+    const { uid, topic, gone } = change
     const isUntold = (): boolean => this.#untold.get(keyOf(uid, topic)) === change
-    const row = await this.#queue.run(uid, async () =>
+    const answer = await this.#queue.run(uid, async () =>
       isUntold() && !me.isIdle ? await this.#deps.ask(topic, { kind: 'row', uid }) : null,
     )
     if (!isUntold()) return
-    if (row === undefined)
+    if (me.isIdle) return this.forget(uid, topic)
+    const row = rowOfMember(answer)
+    // If the topic says otherwise, the list will change again. But that may be lost, too, and so may a change back.
+    if (answer === undefined || gone !== (row === null))
       return void this.#deps.timers.after(askAgainMs, () => void this.#ask(change, me))
     this.forget(uid, topic)
-    if (!me.isIdle) tell(me, change, row as MeRow | null)
+    me.receive(row === null ? newsOfChange('gone', change) : newsOfRow(topic, row))
   }
 }
 
-/** If the topic says otherwise than the list, the list will change again, and that is told. */
-function tell(me: ProxyTopic, change: LostChange, row: MeRow | null): void {
-  const { topic, gone, wasReader } = change
-  if (row === null || row.visits === true) {
-    if (gone) me.receive(pres('attached', 'gone', { src: topic, srcChan: wasReader === true }))
-  } else me.receive(gone ? newsOfReturn(change) : newsOfRow(topic, row))
+/** Null: the user is no member, or the topic has not answered. */
+function rowOfMember(answer: EntityResponse | undefined): MeRow | null {
+  const row = (answer ?? null) as MeRow | null
+  return row?.visits === true ? null : row
 }
 
-/** Apps still have the row of the stay before. This makes them fetch it again. */
-function newsOfReturn({ topic, wasReader }: LostChange): PresEvent {
-  return pres('attached', 'upd', { src: topic, srcChan: wasReader === true })
+function newsOfChange(what: 'gone' | 'upd', { topic, wasReader }: LostChange): PresEvent {
+  return pres('attached', what, { src: topic, srcChan: wasReader === true })
 }
 
 /** What makes apps add the topic to their list. */

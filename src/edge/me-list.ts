@@ -51,7 +51,12 @@ export async function* meList(
   for (let at = 0; at < chosen.length;) {
     const items = chosen.slice(at, at + rowsAtOnce)
     const rows = await Promise.all(
-      items.map((item) => rowsOf(item, { ims, hidden }, deps, deadline)),
+      items.map((item) =>
+        // Apps ask for one row when the topic has told them something. The list may not know yet that the user is back.
+        item.deleted === undefined || part.topics.length === 1
+          ? rowsOf(item, { ims, hidden }, deps, deadline)
+          : Promise.resolve(rowsOfLeft(item, ims, deps.uid)),
+      ),
     )
     const isWhole = !rows.includes(undefined)
     yield isWhole ? rows.flatMap((some) => some ?? []) : undefined
@@ -114,23 +119,12 @@ async function changeOf(
 
 /** What the client must hear of one topic. Undefined if an owner did not answer in time. */
 async function rowsOf(
-  { topic, deleted }: Item,
+  item: Item,
   { ims, hidden }: Sight,
   { uid, payer, ask, cards, offline }: MeListDeps,
   until: number | undefined,
 ): Promise<Json[] | undefined> {
-  const gone = (asChan: boolean, at: number): Json => ({
-    topic: clientTopicName(topic, uid, asChan),
-    deleted: at,
-    updated: at,
-  })
-  if (deleted !== undefined) {
-    if (ims === undefined || deleted <= ims) return []
-    // The list does not say by which name the client knows a group. Apps pass over one that they do not know.
-    return kindOf(topic) === 'grp'
-      ? [gone(false, deleted), gone(true, deleted)]
-      : [gone(false, deleted)]
-  }
+  const { topic } = item
   const peer = kindOf(topic) === 'p2p' ? otherUser(topic, uid) : null
   const [answer, card] = await Promise.all([
     ask(topic, { kind: 'row', uid }, until, payer),
@@ -138,7 +132,8 @@ async function rowsOf(
   ])
   if (answer === undefined || card === undefined) return undefined
   const found = answer as MeRow | null
-  if (found === null) return [] // the user has left meanwhile; the user's list will soon say so, too
+  // If the user has just left, the list will soon say so, too.
+  if (found === null || found.visits === true) return rowsOfLeft(item, ims, uid)
   if (!found.online) offline?.(topic)
   const me = hidden ? { ...found, online: false } : found
   const updated = Math.max(me.updated, card?.updated ?? 0)
@@ -148,7 +143,20 @@ async function rowsOf(
   const row = full(topic, me, card, updated, { ims, hidden }, uid)
   // Who has joined a channel as a member may have been its reader before, and the other way round.
   const { isChannel = false, chan = false, joined = 0 } = me
-  return isChannel && ims !== undefined && joined > ims ? [gone(!chan, joined), row] : [row]
+  const mayBeRenamed = isChannel && ims !== undefined && joined > ims
+  return mayBeRenamed ? [goneRow(topic, uid, !chan, joined), row] : [row]
+}
+
+/** What the client must hear of a topic that has left the list. */
+function rowsOfLeft({ topic, deleted }: Item, ims: number | undefined, uid: UserId): Json[] {
+  if (deleted === undefined || ims === undefined || deleted <= ims) return []
+  // The list does not say by which name the client knows a group. Apps pass over one that they do not know.
+  const names = kindOf(topic) === 'grp' ? [false, true] : [false]
+  return names.map((asChan) => goneRow(topic, uid, asChan, deleted))
+}
+
+function goneRow(topic: TopicName, uid: UserId, asChan: boolean, at: number): Json {
+  return { topic: clientTopicName(topic, uid, asChan), deleted: at, updated: at }
 }
 
 function full(

@@ -39,6 +39,7 @@ test.for(
 test.for([
   ['counts right after an unheard return and an unheard deletion', 721],
   ['drops a group from which its user is removed while it comes to `me`', 2_004],
+  ['counts right in a chat to which its user is back before their list knows it', 2_248],
 ] as const)('an app %s', async ([, seed]) => {
   expect(await playDrawn(lists, seed)).toEqual([])
 })

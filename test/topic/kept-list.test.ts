@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest'
 import { meTopic } from '../../src/ids/topic-name.ts'
+import { openGroupTopic } from '../../src/session/open-groups.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
+import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { LateLinks } from './late-links.ts'
+import { unheard } from './unheard.ts'
+import type { World } from './world.ts'
 
 // An app fetches its list once. From then on it knows only what it is told on `me`.
 
@@ -74,4 +79,78 @@ test('so does the node, if the user is back before it has told them that they ha
   await world.settle()
   expect(app.pres('gone')).toEqual([])
   expect(app.pres('upd')).toEqual([{ topic: 'me', src: group, what: 'upd' }])
+})
+
+/** Holds such messages back. The result lets them go. */
+function delay(world: World, isLate: (message: TopicMessage) => boolean): () => Promise<void> {
+  const post = world.post.bind(world)
+  const held: (() => void)[] = []
+  world.post = (from, to, message) =>
+    isLate(message) ? held.push(() => post(from, to, message)) > 0 : post(from, to, message)
+  return () => {
+    world.post = post
+    for (const send of held) send()
+    return world.settle()
+  }
+}
+
+/** Ben has left the chat unheard, and is back. His list does not know the latter yet. */
+async function laggingScene() {
+  const made = await scene()
+  const { world, ben, chat } = made
+  let catchUp!: () => Promise<void>
+  await unheard(world, async () => {
+    await ben.ask(chat, quit)
+    await world.settle()
+    catchUp = delay(world, ([kind]) => kind === topicKinds.outbox)
+    await ben.sub(chat)
+  })
+  return { ...made, catchUp }
+}
+
+test('who is back before their list knows it is told when it does', async () => {
+  const { anna, app, catchUp } = await laggingScene()
+  app.got.length = 0
+  await catchUp()
+  expect(app.pres('upd')).toEqual([{ topic: 'me', src: anna.uid, what: 'upd' }])
+})
+
+test('if they leave again, and the node hears neither, they are told `gone`', async () => {
+  const { world, anna, ben, chat, app, catchUp } = await laggingScene()
+  await unheard(world, async () => {
+    await catchUp()
+    await ben.ask(chat, quit)
+    await world.settle()
+  })
+  await world.settle(1_000)
+  expect(app.pres('gone')).toEqual([{ topic: 'me', src: anna.uid, what: 'gone' }])
+})
+
+test.for([{}, { ims: 1 }])(
+  'an app gets the row of a chat that its list lacks yet: %o',
+  async (ims) => {
+    const { anna, ben, chat, app } = await laggingScene()
+    await app.ask(meTopic(ben.uid), {
+      kind: 'get',
+      query: { what: ['sub'], sub: { topic: chat, ...ims } },
+    })
+    expect(app.got.flatMap(({ meta }) => meta?.sub ?? [])).toMatchObject([
+      { topic: anna.uid, acs: {} },
+    ])
+  },
+)
+
+test('who has left an open group gets no row of it, although they could visit it', async () => {
+  const { world, anna, ben, app } = await scene()
+  const open = 'live://1000'
+  const topic = openGroupTopic(open)!
+  await anna.sub(topic, { open })
+  await ben.sub(topic)
+  await world.settle()
+  const get = () =>
+    app.ask(meTopic(ben.uid), { kind: 'get', query: { what: ['sub'], sub: { topic } } })
+  expect((await get()).sub).toHaveLength(1)
+  await ben.ask(topic, quit)
+  await world.settle()
+  expect(await get()).toMatchObject({ code: 204 })
 })
