@@ -55,7 +55,11 @@ export function tellLostNumber({ watchers }: ProxyTopic, fanOut: FanOut): void {
  * never do that, because it ends as it was. But their rights, marks and private data have begun anew, so apps must fetch the row.
  */
 export function tellReturn(proxy: ProxyTopic, uid: UserId): void {
-  if (!proxy.known.has(uid) || kindOf(proxy.name) === 'me') return
+  if (proxy.known.has(uid) && kindOf(proxy.name) !== 'me') tellToFetch(proxy, uid)
+}
+
+/** Makes the user's apps fetch their row of the topic. */
+export function tellToFetch(proxy: ProxyTopic, uid: UserId): void {
   proxy.receive(pres('watchers', 'upd', { onlyUser: uid, evenAttached: true }))
 }
 

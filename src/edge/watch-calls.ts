@@ -8,6 +8,7 @@ import type { Metrics } from '../ports.ts'
 import { expandData, topicKinds } from '../wire/topic-messages.ts'
 import type { TopicMessage, Watcher } from '../wire/topic-messages.ts'
 import type { Calls } from './calls.ts'
+import { tellToFetch } from './lost-news.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 
 /**
@@ -54,7 +55,7 @@ export class WatchCalls {
     this.#queue = new FairQueue(maxWatchCalls, waiting)
   }
 
-  /** If the topic's latest message came at `since` or later, the user is told about it, ms. */
+  /** `since`, ms: the user is told about a latest message from then on, and about a later change of their row. */
   watch(proxy: ProxyTopic, latest: Watcher, since?: number): void {
     const [uid, ua, visibility = 'shown'] = latest
     const key = keyOf(uid, proxy)
@@ -112,10 +113,14 @@ export class WatchCalls {
       (m) => {
         if (m[0] !== topicKinds.interested) return 'more'
         done()
-        if (deps.isCurrent(proxy)) proxy.watched(m[2], m[3], m[4])
+        const [, , term, seq, modes, touched = 0, updated = 0] = m
+        if (deps.isCurrent(proxy)) proxy.watched(term, seq, modes)
         this.#takeBackIfGone(proxy.name, uid)
-        deps.known(uid, proxy.name, m[4][0]?.[4])
-        if (since !== undefined && (m[5] ?? 0) >= since) this.#tellLast(proxy, uid, m[3], since)
+        deps.known(uid, proxy.name, modes[0]?.[4])
+        if (since === undefined) return 'done'
+        // Apps may have fetched the row, or the card of the other user, before the owner knew that they listen.
+        if (updated > since && deps.isCurrent(proxy)) tellToFetch(proxy, uid)
+        if (touched >= since) this.#tellLast(proxy, uid, seq, since)
         return 'done'
       },
       (why) => {
@@ -123,7 +128,10 @@ export class WatchCalls {
         if (why === 'internal') deps.known(uid, proxy.name) // no news will come of it
         this.#takeBackIfGone(proxy.name, uid) // an owner counts a watcher also if it refuses, or answers too late
         deps.later(() => {
-          if (proxy.watchers.get(uid) === watcher) this.watch(proxy, watcher, since)
+          // A later call has told the owner, but has not asked what the user has missed.
+          const latest = proxy.watchers.get(uid)
+          if (latest === watcher || (latest !== undefined && since !== undefined))
+            this.watch(proxy, latest, since)
         }, why)
       },
     )

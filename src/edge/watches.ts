@@ -55,8 +55,8 @@ export interface WatchesDeps {
   /** Reads the names in the user's list. Undefined if they are not available now. */
   list(uid: UserId): Promise<readonly TopicName[] | undefined>
   /**
-   * Tells the topic's owner. {@link Watches.known} is called when it has confirmed. If the topic's latest
-   * message came at `since` or later, the user is told about it, ms.
+   * Tells the topic's owner. {@link Watches.known} is called when it has confirmed. The user is told
+   * what has happened there from `since` on, ms.
    */
   watch(topic: TopicName, watcher: Watcher, since?: number): void
   unwatch(topic: TopicName, uid: UserId): void

@@ -92,13 +92,14 @@ export class Interests {
     let left = users.size
     let seq = 0
     let touched = 0
+    let updated = 0
     let failed = false
     const own = kindOf(name) === 'me' || kindOf(name) === 'fnd'
     const done = (): void => {
       left--
       if (left > 0 || failed) return
       this.#topics.flush() // the edge fetches all up to `seq`, and must know who may read it
-      this.#post(from, [topicKinds.interested, call, partition.term, seq, modes, touched])
+      this.#post(from, [topicKinds.interested, call, partition.term, seq, modes, touched, updated])
     }
     for (const [uid, visitsAs] of users) {
       const sink: Sink<EntityResult> = {
@@ -107,6 +108,7 @@ export class Interests {
           const row = response as MeRow | null
           seq = Math.max(seq, row?.seq ?? 0)
           touched = Math.max(touched, row?.touched ?? 0)
+          updated = Math.max(updated, row?.updated ?? 0)
           const { want, given } = row?.acs ?? (own ? ownTopicModes : { want: 0, given: 0 })
           const member = own || row !== null
           const reader = row?.chan === true

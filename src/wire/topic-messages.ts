@@ -257,8 +257,8 @@ export type Interested = readonly [
   term: Term,
   seq: number,
   modes: readonly MemberModes[],
-  /** When that message came, ms. An older node does not say. */
-  touched?: number,
+  touched?: number, // when that message came, ms. An older node does not say
+  updated?: number, // when a row of these users last changed, ms; owners up to 0.3.28 do not say it
 ]
 /**
  * edge → owner: a member has a session on `me` on this node, or others may see something else of them.

@@ -30,15 +30,13 @@ const list = { what: ['sub'] } as const
 /** Keeps the cards of its topics until it hears that they are old. */
 class Phone extends App {
   readonly cards = new Map<string, string>()
-  /** It hears of changes only once its node watches the topic, and never of its own. */
-  watched = new Set<string>()
 
   protected override take({ ctrl, meta, pres }: any, asked: Command | undefined): void {
+    // It does not hear of its own changes.
     if (asked?.kind === 'del' || (asked?.kind === 'set' && asked.desc !== undefined))
-      this.watched.delete(ctrl.topic)
+      this.cards.delete(ctrl.topic)
     for (const row of meta?.sub ?? []) this.cards.set(row.topic, JSON.stringify(row.public))
-    if (pres?.what === 'upd') this.cards.delete(pres.src)
-    if (pres?.what === 'gone') this.watched.delete(pres.src)
+    if (pres?.what === 'upd' || pres?.what === 'gone') this.cards.delete(pres.src)
   }
 }
 
@@ -253,13 +251,12 @@ class Names implements Story {
   /** All phones fetch their lists anew. Neither these nor what they had kept may be old. */
   async #oldCards(carriers: readonly Carrier[]): Promise<string[]> {
     const phones = this.#phones.filter((phone) => phone.isIn(meTopic(phone.uid)))
-    const kept = phones.map((it) => new Map([...it.cards].filter(([name]) => it.watched.has(name))))
+    const kept = phones.map(({ cards }) => new Map(cards))
     for (const phone of phones) {
       phone.cards.clear()
       phone.request(meTopic(phone.uid), { kind: 'get', query: list })
     }
     const lists = await this.#truths<TopicName[] | null>(this.#uids, { kind: 'list' })
-    for (const phone of phones) phone.watched = new Set(phone.cards.keys())
     // Who has left a chat of two tells it nothing until they are back.
     const hasLeft = (name: string, uid: UserId): boolean =>
       this.#uids.some((it, i) => it === name && !lists[i]?.includes(p2pName(it, uid)))

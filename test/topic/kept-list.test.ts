@@ -140,6 +140,44 @@ test.for([{}, { ims: 1 }])(
   },
 )
 
+test.for(['a name', 'a read mark', 'nothing'] as const)(
+  'an app that has its list before the topics know of it hears if it has missed %s',
+  async (what) => {
+    const { world, anna, ben, app } = await scene()
+    app.gone()
+    await anna.me()
+    anna.publish(group, 'text')
+    await world.settle()
+    const letWatch = delay(world, ([kind]) => kind === topicKinds.watch)
+    const later = app.beside('later')
+    later.send(meTopic(ben.uid), { kind: 'sub', get: { what: ['sub'] } })
+    await world.settle(2_100)
+    expect(later.got.flatMap(({ meta }) => meta?.sub ?? [])).toHaveLength(2)
+    if (what === 'a name')
+      await anna.ask(meTopic(anna.uid), { kind: 'set', desc: { public: { fn: 'new' } } })
+    if (what === 'a read mark') ben.send(group, { kind: 'note', what: 'read', seq: 1 })
+    await world.settle()
+    await letWatch()
+    const sources = { 'a name': [anna.uid], 'a read mark': [group], nothing: [] }
+    expect(later.pres('upd').map(({ src }) => src)).toEqual(sources[what])
+  },
+)
+
+test('so it does if its first watch fails behind a later one', async () => {
+  const { world, anna, ben, app } = await scene()
+  app.gone()
+  const post = world.post.bind(world)
+  world.post = (from, to, message) => message[0] === topicKinds.watch || post(from, to, message)
+  const later = app.beside('later')
+  later.send(meTopic(ben.uid), { kind: 'sub' })
+  await world.settle(2_100)
+  await later.ask(meTopic(ben.uid), { kind: 'set', sub: { mode: 'JRW' } }) // owners must hear that he hides
+  await anna.ask(group, { kind: 'set', desc: { public: { fn: 'new' } } })
+  world.post = post
+  await world.settle(4_000)
+  expect(later.pres('upd')).toEqual([{ topic: 'me', src: group, what: 'upd' }])
+})
+
 test('who has left an open group gets no row of it, although they could visit it', async () => {
   const { world, anna, ben, app } = await scene()
   const open = 'live://1000'
