@@ -143,13 +143,13 @@ export class App extends Client {
     this.request(topic, { kind: 'leave', unsub: false })
   }
 
-  request(topic: TopicName, command: Command): void {
+  request(topic: TopicName, command: Command, asChan = false): void {
     if (this.#isBusy || this.hasEnded) return
     this.#isBusy = true
     const id = `${this.#next++}`
     this.#asked.set(id, command)
-    const said = clientTopicName(topic, this.uid)
-    const request = { id, said, topic, asChan: false, command }
+    const said = clientTopicName(topic, this.uid, asChan)
+    const request = { id, said, topic, asChan, command }
     this.#world.node(this.#node).hub.request(this, request, () => (this.#isBusy = false))
   }
 }

@@ -1,10 +1,14 @@
-import type { Command } from '../../src/chat/command.ts'
-import { clientTopicName, meTopic, p2pName } from '../../src/ids/topic-name.ts'
+import type { EntityRequest } from '../../src/chat/ask.ts'
+import type { Command, UserCard } from '../../src/chat/command.ts'
+import type { TopicEvent } from '../../src/chat/event.ts'
+import { clientTopicName, grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { group } from '../conformance/topic.ts'
+import type { Scene } from '../conformance/topic.ts'
+import type { Dice } from './chaos-time.ts'
 import { App, pass, truthOf } from './drawn-links.ts'
-import type { Move, Tell } from './drawn-links.ts'
+import type { Move, Story, Tell } from './drawn-links.ts'
 import type { World } from './world.ts'
 
 /** News wait so long for a list, ms. A later list may undo them (protocol.md 6.2). */
@@ -79,10 +83,12 @@ class Keeper extends App {
   /** By id. */
   readonly #sent: { readonly command: Command; readonly at: number }[] = []
 
-  constructor(world: World, node: number, uid: UserId, name: string, topics: readonly TopicName[]) {
-    super(world, node, uid, name)
+  constructor(topics: readonly TopicName[], ...login: ConstructorParameters<typeof App>) {
+    super(...login)
+    const [world, node] = login
     this.#hub = world.node(node).hub
     this.#topics = topics
+    if (this.isRefused) this.gone()
     this.#add({ kind: 'sub', get: { what: ['sub'] } })
   }
 
@@ -117,7 +123,8 @@ class Keeper extends App {
   }
 
   #fetch(name: string): void {
-    const topic = this.#topics.find((it) => clientTopicName(it, this.uid) === name)!
+    const asChan = name.startsWith('chn')
+    const topic = this.#topics.find((it) => clientTopicName(it, this.uid, asChan) === name)!
     this.#add({ kind: 'get', query: { what: ['sub'], sub: { topic } } })
   }
 
@@ -137,52 +144,70 @@ class Keeper extends App {
   }
 }
 
-/**
- * Two users keep their lists on `me`, while on other devices they write, read and delete, invite, mute, ban and leave, and
- * change their cards. In the end each list is like one that is fetched anew.
- */
-export const lists: Tell = async ({ world, uids, clients }, dice) => {
-  const [ann, ben] = [uids[0]!, uids[1]!]
-  const chat = p2pName(ann, ben)
-  const topic = dice.pick([group, chat])
-  await clients[0]!.sub(chat)
-  for (const client of clients) client.gone()
-  await pass(world, 2_000)
-  let [count, last] = [0, 0]
-  for (const { topics } of world.nodes)
-    topics.overhearers.push((_, event) => event.kind === 'data' && (last = event.seq))
-  const nameOf = (uid: UserId) => `${uid === ann ? 'ann' : 'ben'}${count++}`
-  const keep = (uid: UserId) =>
-    new Keeper(world, 1 + dice.below(3), uid, nameOf(uid), [group, chat])
-  const act = (uid: UserId) => new App(world, 1 + dice.below(3), uid, nameOf(uid))
-  const keepers = [keep(ann), keep(ben)]
-  const devices = [act(ann), act(ben)]
-  await pass(world, 100)
+const channel = grpTopic(77, 89)
 
-  const moves = (): Move[] => {
+class Lists implements Story {
+  readonly entities: readonly string[]
+  readonly #world: World
+  readonly #dice: Dice
+  readonly #topic: TopicName
+  readonly #users: readonly [ann: UserId, ben: UserId]
+  readonly #chat: TopicName
+  readonly #withFates: boolean
+  /** Of the latest login of each. */
+  readonly #serials = [1, 1]
+  readonly #keepers: Keeper[]
+  readonly #devices: App[]
+  #count = 0
+  #last = 0
+  /** Whether Ben was a reader of the channel when he was last in it. */
+  #reads: boolean | undefined
+  #isRenamed = false
+
+  constructor({ world, uids }: Scene, dice: Dice, topic: TopicName, withFates: boolean) {
+    this.#world = world
+    this.#dice = dice
+    this.#topic = topic
+    this.#users = [uids[0]!, uids[1]!]
+    this.#chat = p2pName(...this.#users)
+    this.#withFates = withFates
+    this.entities = [topic, topic, topic, ...this.#users]
+    for (const { topics } of world.nodes)
+      topics.overhearers.push((name, event) => this.#follow(name, event))
+    this.#keepers = [this.#keep(0), this.#keep(1)]
+    this.#devices = [this.#act(0), this.#act(1)]
+  }
+
+  moves(): Move[] {
+    const [dice, topic] = [this.#dice, this.#topic]
     const at = dice.below(2)
-    const app = devices[at]!
-    const user = app.uid === ann ? ben : ann
+    const [app, keeper] = [this.#devices[at]!, this.#keepers[at]!]
+    if (this.#withFates && dice.chance(app.hasEnded ? 50 : 5)) return this.#orders(at)
+    if (app.hasEnded || keeper.hasEnded)
+      return [[`${app.sid} logs in again`, () => void this.#logIn(at)]]
+    if (dice.chance(6)) return [[`${keeper.sid} starts again`, () => this.#restart(at)]]
+    const user = this.#users[1 - at]!
+    const asChan = topic === channel && at === 1 && dice.chance(60)
     const ask = (what: string, command: Command, where = topic): Move => [
-      `${app.sid} ${what}`,
-      () => app.request(where, command),
+      `${app.sid} ${what}${asChan ? ' as reader' : ''}`,
+      () => app.request(where, command, asChan),
     ]
-    const restart = () => [keepers[at]!.gone(), (keepers[at] = keep(app.uid))]
-    if (dice.chance(6)) return [[`${keepers[at]!.sid} starts again`, restart]]
-    const card = { fn: `${count++}` }
+    const card = { fn: `${this.#count++}` }
     const rename = { kind: 'set', desc: { public: card } } as const
     const me = meTopic(app.uid)
-    if (topic === chat && dice.chance(12))
+    const isChat = topic === this.#chat
+    if (isChat && dice.chance(12))
       return [app.isIn(me) ? ask('renames me', rename, me) : ask('me', { kind: 'sub' }, me)]
     if (!app.isIn(topic)) return [ask('joins', { kind: 'sub' })]
     if (dice.chance(30)) return [[`${app.sid} writes`, () => app.publish(topic, 'hi')]]
-    if (dice.chance(topic === group ? 1 : 8))
+    if (dice.chance(isChat ? 8 : 1))
       return [ask('deletes it', { kind: 'del', what: 'topic', hard: true })]
-    const seq = Math.max(1, last - dice.below(2))
+    const seq = Math.max(1, this.#last - dice.below(2))
     const hard = dice.chance(50)
     const mode = dice.pick(['N', 'JRW', 'JWP', 'JRWP', 'JRWPA', 'JRWPA'])
-    const wish = topic === group && app.uid === ann ? `${mode}O` : mode
-    const read = () => app.send(topic, { kind: 'note', what: 'read', seq })
+    const wish = !isChat && at === 0 ? `${mode}O` : mode
+    const said = clientTopicName(topic, app.uid, asChan)
+    const read = () => app.send(topic, { kind: 'note', what: 'read', seq }, said)
     return [
       ask('leaves', { kind: 'leave', unsub: false }),
       ask('quits', { kind: 'leave', unsub: true }),
@@ -196,18 +221,97 @@ export const lists: Tell = async ({ world, uids, clients }, dice) => {
     ]
   }
 
-  const wrongs = async (): Promise<string[]> => {
+  #follow(name: string, event: TopicEvent): void {
+    if (event.kind === 'data') this.#last = event.seq
+    if (name !== channel || event.kind !== 'modes' || event.uid !== this.#users[1]) return
+    if (!event.member) return
+    this.#isRenamed ||= this.#reads === (event.reader !== true)
+    this.#reads = event.reader === true
+  }
+
+  #restart(at: number): void {
+    this.#keepers[at]!.gone()
+    this.#keepers[at] = this.#keep(at)
+  }
+
+  async wrongs(): Promise<string[]> {
+    // If it is lost that a reader became a member, or the other way round, apps keep the other name (protocol.md 12.7).
+    if (this.#isRenamed && !this.#keepers[1]!.hasEnded) this.#restart(1)
+    this.#isRenamed = false
     // Nobody hears of the new card of a user who has left the chat, until they are back.
-    const stays = (uid: UserId) => truthOf(world, chat, { kind: 'row', uid })
+    const stays = (uid: UserId) => truthOf(this.#world, this.#chat, { kind: 'row', uid })
+    const [ann, ben] = this.#users
     const isWhole = (await stays(ann)) !== null && (await stays(ben)) !== null
-    const fresh = keepers.map(({ uid }) => keep(uid))
-    await pass(world, 100)
-    const found = keepers.flatMap((keeper, at) => differences(keeper, fresh[at]!, isWhole))
-    for (const keeper of fresh) keeper.gone()
+    const fresh = this.#keepers.map((keeper, at) => (keeper.hasEnded ? null : this.#keep(at)))
+    await pass(this.#world, 100)
+    const found = fresh.flatMap((it, at) =>
+      it ? differences(this.#keepers[at]!, it, isWhole) : [],
+    )
+    for (const keeper of fresh) keeper?.gone()
     return found
   }
-  return { entities: [topic, topic, topic, ann, ben], moves, wrongs }
+
+  /** What administrators do. */
+  #orders(at: number): Move[] {
+    const [uid, node] = [this.#users[at]!, 1 + this.#dice.below(3)]
+    const order = (what: string, request: EntityRequest): Move => [
+      `${what} ${this.#devices[at]!.sid}`,
+      () => void this.#world.node(node).hub.order(uid, request),
+    ]
+    if (this.#devices[at]!.hasEnded) return [order('resume', { kind: 'set-state', state: 'ok' })]
+    if (this.#dice.chance(15)) return [order('delete', { kind: 'close', admin: 'root' })]
+    return [order('suspend', { kind: 'set-state', state: 'susp' })]
+  }
+
+  async #logIn(at: number): Promise<void> {
+    const asked = this.#world.node(1).hub.ask(this.#users[at]!, { kind: 'card' })
+    const card = (await asked) as UserCard | null | undefined
+    if (card?.state !== 'ok' || card.serial <= this.#serials[at]!) return
+    this.#serials[at] = card.serial
+    this.#restart(at)
+    this.#devices[at]!.gone()
+    this.#devices[at] = this.#act(at)
+  }
+
+  #keep(at: number): Keeper {
+    return new Keeper([group, channel, this.#chat], ...this.#login(at))
+  }
+
+  #act(at: number): App {
+    const app = new App(...this.#login(at))
+    if (app.isRefused) app.gone()
+    return app
+  }
+
+  #login(at: number): ConstructorParameters<typeof App> {
+    const [node, name] = [1 + this.#dice.below(3), `${at === 0 ? 'ann' : 'ben'}${this.#count++}`]
+    return [this.#world, node, this.#users[at]!, name, this.#serials[at]]
+  }
 }
+
+function listsOf(withFates: boolean): Tell {
+  return async (scene, dice) => {
+    const { world, uids, clients } = scene
+    const chat = p2pName(uids[0]!, uids[1]!)
+    const topic = dice.pick(withFates ? [group, chat, channel, channel] : [group, chat])
+    await clients[0]!.sub(chat)
+    if (topic === channel) await clients[0]!.sub(channel, { create: 'chn' }, 'nch1')
+    for (const client of clients) client.gone()
+    await pass(world, 2_000)
+    const story = new Lists(scene, dice, topic, withFates)
+    await pass(world, 100)
+    return story
+  }
+}
+
+/**
+ * Two users keep their lists on `me`, while on other devices they write, read and delete, invite, mute, ban and leave, and
+ * change their cards. In the end each list is like one that is fetched anew.
+ */
+export const lists = listsOf(false)
+
+/** The same, also in a channel, while their accounts are suspended and deleted. */
+export const listsWithFates = listsOf(true)
 
 function differences({ sid, rows }: Keeper, fresh: Keeper, withCards: boolean): string[] {
   return [...new Set([...rows.keys(), ...fresh.rows.keys()])].flatMap((name) => {
@@ -215,7 +319,8 @@ function differences({ sid, rows }: Keeper, fresh: Keeper, withCards: boolean): 
     if (kept === undefined) return [`${sid} lacks ${name}`]
     if (truth === undefined) return [`${sid} still has ${name}`]
     return Object.keys(kept)
-      .filter((key) => withCards || key !== 'cards' || name === group)
+      .filter((key) => withCards || key !== 'cards' || !name.startsWith('usr'))
+      .filter((key) => key !== 'unread' || !name.startsWith('chn')) // the marks of readers are never told
       .filter((key) => key in truth && kept[key] !== truth[key])
       .map((key) => `${sid} has ${key} ${kept[key]} and not ${truth[key]} in ${name}`)
   })

@@ -5,7 +5,7 @@ import { events } from './drawn-events.ts'
 import { fates } from './drawn-fates.ts'
 import { playDrawn } from './drawn-links.ts'
 import { later } from './drawn-later.ts'
-import { lists } from './drawn-lists.ts'
+import { lists, listsWithFates } from './drawn-lists.ts'
 import { logins } from './drawn-logins.ts'
 import { members } from './drawn-members.ts'
 import { names } from './drawn-names.ts'
@@ -24,6 +24,7 @@ test.for(
     fates,
     later,
     lists,
+    listsWithFates,
     logins,
     members,
     names,
