@@ -73,12 +73,17 @@ export class LostChanges {
     void this.#ask(change, me)
   }
 
-  /** The topic is in the list. If the user's sessions were not told yet that it had left, they never are. */
-  entered(uid: UserId, topic: TopicName): void {
+  /**
+   * The topic is in the list. If the user's sessions were not told yet that it had left, they never are.
+   * `isWatched`: the node has missed that it had left. So news of the topic may have overtaken the `acs` of the list.
+   */
+  entered(uid: UserId, topic: TopicName, isWatched = false): void {
     const untold = this.#untold.get(keyOf(uid, topic))
-    if (untold?.gone !== true) return
+    if (untold?.gone !== true && !isWatched) return
     // Apps still have the row of the stay before. This makes them fetch it again.
-    this.#deps.proxy(meTopic(uid))?.receive(newsOfChange('upd', untold))
+    const wasReader = untold?.wasReader ?? this.#deps.proxy(topic)?.rights.reads(uid) === true
+    const change = { uid, topic, gone: true, wasReader }
+    this.#deps.proxy(meTopic(uid))?.receive(newsOfChange('upd', change))
   }
 
   /** The stream has told the user's sessions how it is. */

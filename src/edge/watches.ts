@@ -180,7 +180,8 @@ export class Watches {
     if (watching === undefined) return
     watching.changed?.add(topic)
     watching.channels?.delete(topic)
-    if (!gone) this.#deps.lostChanges.entered(uid, topic)
+    const isWatched = watching.isListed && watching.topics.has(topic)
+    if (!gone) this.#deps.lostChanges.entered(uid, topic, isWatched)
     this.#deps.lostChanges.forget(uid, topic)
     if (gone) {
       if (watching.topics.delete(topic)) this.#deps.unwatch(topic, uid)
