@@ -3,7 +3,7 @@ import type { UserId } from '../ids/user-id.ts'
 
 /** What decides who holds a unique name. A part of the requests to entities. */
 export type ClaimRequest =
-  /** Unique name (`nam:alias:alice`): claims it for `holder`. → 'ok' (also if it is theirs) | 'taken' */
+  /** Unique name (`nam:alias:alice`): claims it for `holder`. → 'ok' (also if it is theirs) | 'taken' | 'later' (see `takesOver`) */
   | {
       readonly kind: 'name-claim'
       readonly holder: UserId | TopicName
@@ -11,6 +11,8 @@ export type ClaimRequest =
       readonly epoch: number
       /** The name of a device, whose epochs are times. Whoever claimed it earlier has it no longer; up to 0.3.28: also later. */
       readonly takesOver?: true
+      /** With `takesOver`: the time of who asks, ms. A claim with a time after that does not count as later. */
+      readonly now?: number
       /** That holder has answered `alias-or-end`: what it claimed before this epoch is void. Owners up to 0.3.8 ignore it. */
       readonly takesFrom?: { readonly holder: UserId | TopicName; readonly before: number }
       /** For a restore. The holder is still deleted and knows nothing of it, so nobody takes the name from it. */

@@ -43,6 +43,7 @@ export type NoticeRequest =
   /**
    * User: a device gets none any more. `at`: only if that is its latest registration. `auth`: another user claims it with this
    * key, or with none (''); owners up to 0.3.11 ignore it. → boolean: it did | 'taken' (a subscription with another key, which stays)
+   * | 'later' (see `upTo`; owners up to 0.3.28 say false)
    */
   | {
       readonly kind: 'device-remove'
@@ -50,6 +51,8 @@ export type NoticeRequest =
       readonly at?: number
       /** Only if it has not registered since then: wall clock, ms. Owners up to 0.3.26 ignore it. */
       readonly upTo?: number
+      /** The time of who asks, ms. A registration with a time after that does not count as later. */
+      readonly now?: number
       readonly auth?: string
     }
   /** User: something in `topic` waits for them; in `seen` nothing does any more. → NoticeTargets | null */
@@ -123,9 +126,9 @@ export class Devices {
   }
 
   /** Returns false if there was none. A registration after `now` is that of a wrong clock, and does not count as later. */
-  remove(id: string, now: number, at?: number, upTo = Infinity): boolean {
-    const isLater = (it: Device): boolean => it.at > upTo && it.at <= now
-    return this.#keep((it) => it.id !== id || (at !== undefined && it.at !== at) || isLater(it))
+  remove(id: string, now: number, at?: number, upTo = Infinity): boolean | 'later' {
+    if (this.#devices.some((it) => it.id === id && it.at > upTo && it.at <= now)) return 'later'
+    return this.#keep((it) => it.id !== id || (at !== undefined && it.at !== at))
   }
 
   /** Devices that the user has no longer, each once. */

@@ -178,8 +178,8 @@ export class Name implements Entity {
       claimed < takesFrom.before &&
       !held.restores
     // A claim that has travelled for long must not undo a later login. An epoch in the future is that of a wrong clock.
-    const wins = takesOver && (epoch >= claimed || claimed > now)
-    if (held !== null && !wins && !isVoid) return 'taken'
+    if (takesOver && epoch < claimed && claimed <= Math.min(now, ask.now ?? now)) return 'later'
+    if (held !== null && !takesOver && !isVoid) return 'taken'
     this.#set({ holder, epoch, ...(restores && { restores }) })
     return 'ok'
   }

@@ -331,7 +331,7 @@ function answerDevices(
   if (ask.kind === 'device-remove') {
     const { id, at, upTo, auth } = ask
     if (auth !== undefined && devices.hasOtherKey(id, auth)) return 'taken'
-    return devices.remove(id, now, at, upTo)
+    return devices.remove(id, Math.min(now, ask.now ?? now), at, upTo)
   }
   if ((ask.serial ?? serial) < serial) return null
   devices.add(ask.device)

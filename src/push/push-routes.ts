@@ -6,7 +6,7 @@ import { errors } from '../errors.ts'
 import type { ErrorCode } from '../errors.ts'
 import { isPublic } from '../hooks/http-sender.ts'
 import type { Clock } from '../ports.ts'
-import { claimDevice } from '../session/devices.ts'
+import { claimDevice, despiteClocks } from '../session/devices.ts'
 import type { HttpCall, HttpRoute } from '../session/http-route.ts'
 import { readMessageBody } from '../session/message-body.ts'
 import { isRefusal } from '../session/refusal.ts'
@@ -60,7 +60,7 @@ async function subscribe(call: HttpCall, deps: PushRoutesDeps): Promise<void> {
   const isRemoval = call.request.method === 'DELETE'
   const done = await (isRemoval
     ? deps.topics.order(who.uid, { kind: 'device-remove', id: device.id })
-    : claimDevice(deps.topics, who, device))
+    : claimDevice(despiteClocks(deps.topics, deps.clock), who, device))
   if (done instanceof Unanswered) return refuse(done.why)
   if (done === 'taken') return refuse(done)
   if (done === null) return refuse('denied') // the account is suspended, or the login was revoked just now

@@ -3,6 +3,7 @@ import { deviceName } from '../chat/devices.ts'
 import type { Device } from '../chat/devices.ts'
 import { Unanswered, type Topics } from '../edge/topics.ts'
 import type { UserId } from '../ids/user-id.ts'
+import type { Clock } from '../ports.ts'
 import type { Person } from './check-secret.ts'
 import { insist } from './insist.ts'
 import type { Session } from './session.ts'
@@ -18,6 +19,22 @@ const agents = [
 const underWay = new WeakMap<Session, Promise<unknown>>()
 
 /**
+ * Claims and log-outs yield to a later login. But if the clock of this node is behind, an earlier one seems later, too, and its
+ * user would go on getting notices. So one that has yielded goes once more, with the time of this node. Then it only yields to a
+ * login whose time lies between its start and that answer.
+ */
+export function despiteClocks(topics: Pick<Topics, 'order'>, clock: Clock): Pick<Topics, 'order'> {
+  return {
+    async order(entity, request, until) {
+      const answer = await topics.order(entity, request, until)
+      const mayYield = request.kind === 'name-claim' || request.kind === 'device-remove'
+      if (!mayYield || answer !== 'later') return answer
+      return topics.order(entity, { ...request, now: clock.now() }, until)
+    },
+  }
+}
+
+/**
  * Notices of the user reach this device from now on, and those of whoever had it before do not. They end with a limited
  * login, unless a later one claims the device again. → as `device-add` | 'taken' (another user has this subscription with another key, or has logged in there since)
  */
@@ -31,7 +48,7 @@ export async function claimDevice(
   if (mayBeEndpoint && (await takeFromOther(topics, uid, device)) === 'taken') return 'taken'
   const claim = { kind: 'name-claim', holder: uid, epoch: device.at, takesOver: true } as const
   const claimed = await topics.order(deviceName(device.id), claim)
-  if (claimed !== 'ok') return claimed
+  if (claimed !== 'ok') return claimed === 'later' ? 'taken' : claimed
   const added = limit === undefined ? device : { ...device, until: limit }
   // A session that has changed the password meanwhile has a new serial.
   return topics.order(uid, { kind: 'device-add', device: added, serial: who.serial })
@@ -54,8 +71,9 @@ export async function isDeviceOf(
  */
 export function tellDevice(session: Session, before = ''): Promise<void> | null {
   const { deps, uid, device: id, lang, sid } = session
-  const { topics, options, clock, logger, owed } = deps
+  const { options, clock, logger, owed } = deps
   if (before === '' && id === '') return null
+  const topics = despiteClocks(deps.topics, clock)
   const device: Device = { id, platform: platformOf(session), lang, at: clock.now(), sid }
   const tell = async (): Promise<void> => {
     // A device is lost without push, too: other nodes may have it, or this one later.
@@ -64,7 +82,7 @@ export function tellDevice(session: Session, before = ''): Promise<void> | null 
     const remove = () =>
       owed.until(topics.order(uid, removal), { request: removal.kind, entity: uid })
     const isLost = before !== '' && (await remove()) instanceof Unanswered
-    if (isLost && id === '') await insist(deps, uid, removal)
+    if (isLost && id === '') await insist({ ...deps, topics }, uid, removal)
     if (id === '') return
     if (options.takesDevices) await claimDevice(topics, session, device)
     else await takeFromOther(topics, uid, device)

@@ -1,5 +1,5 @@
 import type { EntityRequest } from '../chat/ask.ts'
-import { Unanswered } from '../edge/topics.ts'
+import { Unanswered, type Topics } from '../edge/topics.ts'
 import { limits } from '../limits.ts'
 import type { SessionDeps } from './session-deps.ts'
 
@@ -11,8 +11,10 @@ const maxPauseMs = 8_000
 
 export type InsistingDeps = Pick<
   SessionDeps,
-  'topics' | 'clock' | 'timers' | 'logger' | 'metrics' | 'owed'
->
+  'clock' | 'timers' | 'logger' | 'metrics' | 'owed'
+> & {
+  readonly topics: Pick<Topics, 'order'>
+}
 
 /**
  * Repeats a request until it is answered, because no client would ask for it a second time.

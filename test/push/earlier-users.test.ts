@@ -2,8 +2,10 @@ import { expect, test } from 'vitest'
 import type { EntityRequest } from '../../src/chat/ask.ts'
 import { deviceName } from '../../src/chat/devices.ts'
 import type { Device } from '../../src/chat/devices.ts'
+import { Unanswered } from '../../src/edge/topics.ts'
+import type { Topics } from '../../src/edge/topics.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
-import { claimDevice, isDeviceOf, tellDevice } from '../../src/session/devices.ts'
+import { claimDevice, despiteClocks, isDeviceOf, tellDevice } from '../../src/session/devices.ts'
 import type { Session } from '../../src/session/session.ts'
 import { anna, ben, people } from '../chat/world.ts'
 import { group, Scene } from '../conformance/topic.ts'
@@ -23,7 +25,8 @@ test.for<[string, Pick<Device, 'id' | 'keys'>, number, UserId]>([
   const device: Device = { ...named, platform: '', lang: '', at: w.now, sid: '' }
   w.now += 3_000
   await claimDevice(topics, { uid: ben, serial: 1 }, { ...device, at: w.now + aheadMs })
-  await claimDevice(topics, { uid: anna, serial: 1 }, device)
+  const clock = { now: () => w.now, monotonic: () => 0 }
+  await claimDevice(despiteClocks(topics, clock), { uid: anna, serial: 1 }, device)
   expect(await isDeviceOf(topics, holder, device)).toBe(true)
 })
 
@@ -38,10 +41,40 @@ test.for([
   w.now += 3_000
   const device: Device = { id: 'phone', platform: '', lang: '', at: w.now + aheadMs, sid: '' }
   await claimDevice(topics, { uid: anna, serial: 1 }, device)
-  const deps = { topics, clock: { now: () => at }, owed: { until: (work: unknown) => work } }
+  let now = at
+  const deps = { topics, clock: { now: () => now }, owed: { until: (work: unknown) => work } }
   const session = { deps, uid: anna, device: '', platform: 'ios' }
-  await tellDevice(session as unknown as Session, 'phone')
+  const told = tellDevice(session as unknown as Session, 'phone')
+  now = w.now
+  await told
   expect(await isDeviceOf(topics, anna, device)).toBe(stays)
+})
+
+const ends = {
+  'a log-out': { uid: anna, device: '' },
+  'a log-out that must be repeated': { uid: anna, device: '', lost: 1 },
+  'the next login': { uid: ben, device: 'phone', takesDevices: true },
+  'the next login without push': { uid: ben, device: 'phone' },
+}
+
+// Two nodes may differ by 4 s. Without a majority that agrees they may differ by anything.
+test.for(
+  Object.entries(ends).flatMap((end) => [4, 3_600].map((s) => [end[0], s, end[1]] as const)),
+)('%s ends the notices, also at a node whose clock is %d s behind', async ([, behindS, end]) => {
+  const w = people()
+  const ask = async (entity: string, request: EntityRequest) => w.ask(entity, request)
+  const device: Device = { id: 'phone', platform: '', lang: '', at: w.now, sid: '' }
+  await claimDevice({ order: ask }, { uid: anna, serial: 1 }, device)
+  w.now += 3_000
+  let lost = 'lost' in end ? end.lost : 0
+  const order: Topics['order'] = async (entity, request) =>
+    lost-- > 0 ? new Unanswered('no-owner') : ask(entity, request)
+  const clock = { now: () => w.now - behindS * 1_000, monotonic: () => 0 }
+  const owed = { until: (work: unknown) => work, hasRoomFor: () => true }
+  const deps = { topics: { order }, clock, owed, options: end }
+  const session = { ...end, deps, serial: 1, platform: 'ios' }
+  await tellDevice(session as unknown as Session, end.device === '' ? 'phone' : '')
+  expect(await isDeviceOf({ ask }, anna, device)).toBe(false)
 })
 
 test.for<[string, string, EntityRequest | null, number]>([

@@ -52,6 +52,10 @@ test('a subscription of another user is refused, and so is one whose login ended
   expect(await send(() => (result = 'taken'))).toContain(' 409 ')
   expect(await send(() => (isRevoked = true))).toContain(' 401 ')
   expect(orders).toHaveLength(1)
+  // The clock of this node may be behind, so a claim that yields to a later login goes once more.
+  isRevoked = false
+  expect(await send(() => (result = 'later'))).toContain(' 409 ')
+  expect(orders).toHaveLength(3)
 })
 
 test('a body that is too large or breaks off is the fault of its client alone', async () => {
