@@ -1,6 +1,7 @@
 import type { AccountFacts } from '../chat/admin-views.ts'
 import type { EntityResponse, FileFacts, LoginRecord } from '../chat/ask.ts'
 import type { MemberBack } from '../chat/bring-back.ts'
+import type { LastEpoch } from '../chat/claim-request.ts'
 import type { UserCard } from '../chat/command.ts'
 import type { Row } from '../chat/entity.ts'
 import { loginNameOf, loginOf } from '../chat/name.ts'
@@ -194,15 +195,22 @@ export class Restorations {
     return { ok: true, value: 'ok' }
   }
 
-  /** The unique tags among `tags` that are still free, or theirs. */
+  /**
+   * The unique tags among `tags` that are still free, or theirs. `saved`: the holder's epoch in the backup. It may have been deleted
+   * in a later one, and a name that hears of that only now must stay claimed.
+   */
   async #claim(
     holder: TopicName | UserId,
     tags: readonly string[],
-    epoch = 0,
+    saved = 0,
   ): Promise<AdminAnswer<string[]>> {
     const claimed: string[] = []
     for (const tag of tags.filter(isUnique)) {
-      const claim = { kind: 'name-claim', holder, epoch: epoch + 1, restores: true } as const
+      const ask = { kind: 'alias-or-end', tag, restores: true } as const
+      const last = await orderFrom(this.#topics, holder, ask)
+      if (!last.ok) return last
+      const epoch = Math.max(saved, (last.value as Partial<LastEpoch> | null)?.lastEpoch ?? 0) + 1
+      const claim = { kind: 'name-claim', holder, epoch, restores: true } as const
       const answer = await orderFrom(this.#topics, `nam:${tag}`, claim)
       if (!answer.ok) return answer
       if (answer.value === 'ok') claimed.push(tag)

@@ -2,7 +2,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AccountOrder, Forcible } from './account-order.ts'
 import type { AccountFacts, TopicFacts } from './admin-views.ts'
-import type { ClaimRequest } from './claim-request.ts'
+import type { ClaimRequest, LastEpoch } from './claim-request.ts'
 import type { CodeRequest, RightCode } from './proved-addresses.ts'
 import type { OwnColumns, ShownColumns } from './columns.ts'
 import type { AuthLevel, SessionId, UserCard } from './command.ts'
@@ -265,6 +265,7 @@ export type EntityResponse =
   | RowTimes
   | LoginRecord
   | FoundRow
+  | LastEpoch
   | readonly TopicName[]
   | readonly Invitation[]
   | readonly AuditEntry[]

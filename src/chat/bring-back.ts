@@ -115,7 +115,7 @@ export function bringBackTopic(
   state.rare.scheduled.comeBack((id) => state.rare.sentKeys.find(id) !== undefined, env.now)
   const { description } = state
   description.tags = description.tags.filter((tag) => !isUnique(tag) || claimed.includes(tag))
-  description.epoch = (description.epoch ?? 0) + 1
+  description.epoch = Math.max(description.epoch ?? 0, before.description.epoch ?? 0) + 1
   // Members say whether this still holds when the topic enters their list. Former ones say so if they are suspended.
   description.suspended = description.suspended.filter(
     (uid) => state.members.subscribed(uid) !== undefined,

@@ -110,6 +110,7 @@ export function closeTopic(t: Turn): void {
   const kept = s.kind === 'p2p' ? [...going].filter(isKept) : []
   for (const member of kept) if (member.subscribed) s.members.leave(member, env.now)
   s.close((member) => !going.has(member) || kept.includes(member))
+  if (epoch !== undefined) s.description.epoch = epoch // a restore claims its alias in a later one
   d.events.push({ kind: 'closed' })
 }
 

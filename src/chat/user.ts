@@ -111,6 +111,7 @@ export class User implements Entity {
       case 'found-row':
         return respond(this.#foundRow(ask))
       case 'alias-or-end': {
+        if (ask.restores) return respond({ lastEpoch: account?.epoch ?? 0 })
         const row = account?.state === 'del' ? null : account
         return respond(aliasOrEnd(ask.tag, row, () => this.#record.touchAccount()))
       }

@@ -184,3 +184,36 @@ test('a user comes back without devices, and was last seen as the backup says, w
     expect([seen, devices]).toEqual([5, undefined])
   }
 })
+
+test.for([
+  [team, 'was restored before'],
+  [team, 'has given up the alias and taken it again'],
+  [anna, 'was restored before'],
+  [anna, 'has given up the alias and taken it again'],
+] as const)('a late deletion frees no alias of %s, which %s', async ([holder, since]) => {
+  const w = benHasLeft()
+  const [alias, name] = ['alias:lunch', 'nam:alias:lunch']
+  const tag = (tags: string[], epoch: number): void => {
+    for (const it of tags) w.ask(`nam:${it}`, { kind: 'name-claim', holder, epoch })
+    const set = { kind: 'set', tags, claimed: { tags, epoch } } as const
+    expect(codes(w.run(anna, holder as TopicName, set, { attached: true }))).toEqual([200])
+  }
+  tag([alias], 0)
+  const backup = backUp(w)
+  const remove = () => w.ask(holder, { kind: holder === team ? 'close-topic' : 'close', admin })
+  const restore = () => (holder === team ? backup.topic(team) : backup.user(anna))
+  if (since === 'was restored before') {
+    remove()
+    await restore()
+  } else {
+    tag([], 0)
+    tag([alias], 1)
+  }
+  w.late.add(name)
+  remove()
+  await restore()
+  w.catchUp()
+  expect(w.ask(name, { kind: 'name-find' })).toBe(holder)
+  remove()
+  expect(w.ask(name, { kind: 'name-find' })).toBeNull()
+})
