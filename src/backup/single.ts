@@ -66,6 +66,8 @@ export interface SingleRestored {
   readonly wrongFiles: readonly FileId[]
   /** Nor are these, of which a part is damaged or missing, each with the reason. */
   readonly damagedFiles: readonly string[]
+  /** Users who were erased while the restore ran. What they wrote may be back, until they are erased again. */
+  readonly erasedMeanwhile: readonly UserId[]
   /** The new owner of the group, because the one of the backup is deleted. */
   readonly heir?: UserId
   /** The account that is back. */
@@ -302,7 +304,18 @@ export class SingleRestore {
     }
   }
 
-  #result(of: Partial<SingleRestored>): SingleRestored {
+  /** An erasure that has passed a topic before it was back has not seen its messages. */
+  async #erasedMeanwhile(): Promise<UserId[]> {
+    const users: UserId[] = []
+    for (const [who, wasErased] of this.#erased) {
+      const user = wasErased ? null : parseUserId(who)
+      if (user !== null && (await this.#to.stateOf(user)) === 'erased') users.push(user)
+    }
+    return users
+  }
+
+  async #result(of: Partial<SingleRestored>): Promise<SingleRestored> {
+    const erasedMeanwhile = await this.#erasedMeanwhile()
     const { messages } = this.#counts
     const none = {
       topics: [],
@@ -315,6 +328,6 @@ export class SingleRestore {
       left: [],
     }
     const left = { wrongFiles: [...this.#wrongFiles], damagedFiles: [...this.#damagedFiles] }
-    return { ...none, messages, files: this.#files, ...left, ...of }
+    return { ...none, messages, files: this.#files, ...left, ...of, erasedMeanwhile }
   }
 }

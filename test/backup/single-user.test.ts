@@ -217,3 +217,15 @@ test.for([
   remove()
   expect(w.ask(name, { kind: 'name-find' })).toBeNull()
 })
+
+test('a restore says so if an author is erased while it runs', async () => {
+  const w = benHasLeft()
+  const backup = backUp(w)
+  w.ask(team, { kind: 'close-topic', admin })
+  const ask = w.ask.bind(w)
+  w.ask = (name, request) => {
+    if (request.kind === 'restore-topic') ask(ben, { kind: 'close', admin, forget: true })
+    return ask(name, request)
+  }
+  expect(await backup.topic(team)).toMatchObject({ erasedMeanwhile: [ben] })
+})

@@ -59,6 +59,7 @@ async function answer(method: string, path: string[], more: any = {}): Promise<u
     return { found, next: at + 1 < groups.length ? String(at + 1) : null }
   }
   if (part === 'traces') return node.deleteTraces(name, seqs, Number.MAX_SAFE_INTEGER, admin)
+  if (what === 'topics' && part === undefined) return w.ask(name, { kind: 'topic' })
   if (what === 'topics') read.add(name)
   const page = { since: Number(query.since), from: query.from }
   const calls: Record<string, () => Promise<unknown>> = {
@@ -227,4 +228,23 @@ test('what the user writes in another group just before the suspension is erased
   }
   await erase()
   expect(authorsIn(other)).toEqual([anna])
+})
+
+test('what a restore brings back while the command runs is erased, too', async () => {
+  const saved = [...w.rows.get(team)!.values()]
+  const messages = saved.filter(({ table }) => table === tables.messages)
+  const rows = saved.filter(({ table }) => table < tables.messages)
+  const ask = w.ask.bind(w)
+  ask(team, { kind: 'close-topic', admin })
+  groups = [other]
+  w.ask = (name, request) => {
+    if (request.kind === 'close') {
+      ask(team, { kind: 'restore-messages', rows: messages })
+      ask(team, { kind: 'restore-topic', rows, claimed: [], admin })
+      groups.push(team)
+    }
+    return ask(name, request)
+  }
+  await erase()
+  expect(authorsIn(team)).toEqual([anna])
 })

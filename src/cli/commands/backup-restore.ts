@@ -272,7 +272,7 @@ async function restoreOne(
       `the backup ${found.id} has no ${what}. Name an older one: flotilla backup list ${place}`,
     )
   }
-  const { topics, messages, damagedFiles } = restored
+  const { topics, messages, damagedFiles, erasedMeanwhile } = restored
   if (json) printJson({ id: found.id, ...restored })
   else {
     say(
@@ -280,7 +280,11 @@ async function restoreOne(
     )
     tellRestored(restored, what)
   }
+  for (const uid of erasedMeanwhile)
+    say(`${uid} was erased meanwhile. Repeat that: flotilla users erase ${uid} --yes`)
   refuseDamagedFiles(damagedFiles, allBut)
+  if (erasedMeanwhile.length > 0)
+    throw new CommandFailed('failed', 'messages of erased users may be back')
 }
 
 function topicNamed(text: string): TopicName {

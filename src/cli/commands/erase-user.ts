@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import type { CommandModule } from 'yargs'
 import type { Changed } from '../../admin/people.ts'
 import type { NodeStatus } from '../../admin/facts.ts'
-import type { AccountFacts } from '../../chat/admin-views.ts'
+import type { AccountFacts, TopicFacts } from '../../chat/admin-views.ts'
 import type { FileId } from '../../ids/file-id.ts'
 import { sysTopic } from '../../ids/topic-name.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
@@ -41,7 +41,8 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     const line = new ProgressLine()
     const account = await silenced(who, where)
     const { uid } = account
-    const { messages, topics, unreadable } = await removeAllWritten(account, where, line)
+    const written = await removeAllWritten(account, where, line)
+    const { topics, unreadable } = written
     const { backups = null }: NodeStatus = await askPeople(where, (it) => it.status())
     // Whoever repeats this command finds the account erased, and the cluster would say that there is none.
     const changed =
@@ -49,6 +50,10 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       (await withCure(uid, 'may be deleted, but is not erased yet', forget(uid, where)))
     const filesLeft = 'is erased, but files of theirs may be left'
     const { files, left } = await withCure(uid, filesLeft, deleteUploads(uid, where, line))
+    const restoredLeft = 'is erased, but a restore may have brought messages of theirs back'
+    const restored = await withCure(uid, restoredLeft, removeRestored(account, where))
+    const messages = written.messages + restored.messages
+    unreadable.push(...restored.unreadable)
     const tracesLeft = 'is erased, but groups may still know them'
     unreadable.push(...(await withCure(uid, tracesLeft, tellUnlisted(account, where, line))))
     line.end()
@@ -109,6 +114,29 @@ async function forget(uid: string, where: Whereabouts): Promise<boolean> {
     it.people<Changed>('DELETE', ['users', uid], request),
   )
   return changed
+}
+
+/**
+ * A restore leaves a user out only once the account is erased. So a group that has come back while the topics were read has their
+ * messages again.
+ */
+async function removeRestored(
+  account: AccountFacts,
+  where: Whereabouts,
+): Promise<{ readonly messages: number; readonly unreadable: string[] }> {
+  let messages = 0
+  const unreadable = await visitWrittenIn(account, where, async (topic) => {
+    const facts = await askPeople(where, (it) =>
+      it.people<TopicFacts>('GET', ['topics', topic]).catch((error: unknown) => {
+        const code = error instanceof AdminRefused ? error.code : undefined
+        if (code === 'no-such-topic' || code === 'internal') return null // the first reading names what is unreadable
+        throw error
+      }),
+    )
+    // Each restore leaves numbers out.
+    if (facts?.gaps !== undefined) messages += await removeWritten(account.uid, topic, where)
+  })
+  return { messages, unreadable }
 }
 
 /** Topics keep rows of who was a member or has written, and the account has told only those in its list. Returns those that cannot be read. */
