@@ -1,5 +1,6 @@
 import { Packr } from 'msgpackr'
 import { assert } from '../assert.ts'
+import type { EntityRequest } from '../chat/ask.ts'
 import type { OutboxMessage, OutboxItem } from '../chat/outcome.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { limits } from '../limits.ts'
@@ -146,6 +147,16 @@ export class Outbox {
 
   get isLong(): boolean {
     return this.#messages >= longOutbox
+  }
+
+  /** True for the restore of an account whose deletion is still on its way. A topic that heard of it later would go, or drop the user. */
+  isOvertakenBy(entity: string, { kind }: EntityRequest): boolean {
+    if (kind !== 'restore-account') return false
+    const isDeletion = ({ message }: Waiting): boolean => {
+      const { fact } = message.item
+      return fact.kind === 'user-state' && fact.uid === entity && fact.state === 'del'
+    }
+    return [...this.#lanes.values()].some(({ queue }) => queue.some(isDeletion))
   }
 
   /** The entry with these messages has committed, so they may be sent. */

@@ -17,8 +17,7 @@ import { commandEvaluation, requestEvaluation, RuleEnv, runEvaluation } from './
 import type { Evaluation, Receipt, RunOutcome, Sink } from './evaluation.ts'
 import { IncomingFacts } from './facts.ts'
 import { Inbox } from './inbox.ts'
-import { partitionMeters } from './meters.ts'
-import type { PartitionMeters } from './meters.ts'
+import { partitionMeters, type PartitionMeters } from './meters.ts'
 import { EntityOpener } from './open-entity.ts'
 import { Outbox } from './outbox.ts'
 import type { PartitionDeps, PartitionGroup } from './partition-deps.ts'
@@ -112,6 +111,7 @@ export class Partition {
 
   /** Evaluates a request that comes from the cluster itself. */
   ask(name: string, ask: EntityRequest, sink: Sink<EntityResult>): void {
+    if (this.#outbox?.isOvertakenBy(name, ask) === true) return sink.refused('queue-full')
     this.#evaluate(requestEvaluation(name, ask, sink))
   }
 
