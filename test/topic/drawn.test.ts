@@ -10,6 +10,7 @@ import { logins } from './drawn-logins.ts'
 import { members } from './drawn-members.ts'
 import { names } from './drawn-names.ts'
 import { notices } from './drawn-notices.ts'
+import { orders } from './drawn-orders.ts'
 import { presence } from './drawn-presence.ts'
 import { protocols } from './drawn-protocols.ts'
 
@@ -29,6 +30,7 @@ test.for(
     members,
     names,
     notices,
+    orders,
     presence,
     protocols,
   }),
