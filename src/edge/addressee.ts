@@ -54,6 +54,11 @@ export function payerOf({ uid, isProgram }: Subscriber): string {
   return isProgram === true ? '' : uid
 }
 
+/** Also if root acts on behalf of a user: nobody else may. */
+export function isRoot({ uid, level, principal }: Subscriber): boolean {
+  return level === 'root' || principal.uid !== uid
+}
+
 /** Read for each attempt, because the session may have got another serial. */
 export function principalOf({ uid, principal }: Subscriber): PrincipalTuple {
   return [principal.uid === uid ? null : principal.uid, principal.serial]

@@ -14,6 +14,7 @@ import type { OutboxMessage } from '../chat/outcome.ts'
 
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
+import { tooManyAttached } from './attached-topics.ts'
 import type { Attachment } from './attachment.ts'
 import { KeptPages } from './kept-pages.ts'
 import { LargeEvents } from './large-events.ts'
@@ -173,13 +174,12 @@ export class Hub implements Topics {
     if (command.kind === 'leave' && !command.unsub) {
       if (kindOf(topic) === 'fnd') this.#search.forget(from.sid)
       if (attachment !== undefined) this.#proxies.depart(from.sid, topic)
-      this.#requests.say(from, request, attached ? replies.ok : replies.notJoined)
-      return done()
+      return this.#requests.say(from, request, attached ? replies.ok : replies.notJoined, done)
     }
     if (command.kind === 'sub') {
-      // Only the owner knows for certain whether the session is attached: it may be about to detach
-      // it.
+      // Only the owner knows for certain whether the session is attached: it may be about to detach it.
       const entering = this.#proxies.arrive(from, request)
+      if (entering === null) return this.#requests.say(from, request, tooManyAttached, done)
       const whole = this.#withMissed(from, topic, command)
       const marked = from.isBackground ? { ...whole, background: true } : whole
       return this.#groupCounts.check(from, topic, marked, (checked, until) =>

@@ -10,6 +10,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
+import { AttachedTopics } from './attached-topics.ts'
 import { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
 import type { AskEntity } from './cards.ts'
@@ -57,8 +58,7 @@ export class Proxies {
   readonly #pulls: Pulls
   readonly #reports: Reports
   readonly #proxies = new Map<TopicName, ProxyTopic>()
-  /** Topics to which a session is attached or soon will be. */
-  readonly #places = new Map<SessionId, Set<TopicName>>()
+  readonly #attached: AttachedTopics
 
   constructor(deps: {
     partitions: number
@@ -80,6 +80,7 @@ export class Proxies {
     const { clock, timers, calls } = deps
     this.#timers = timers
     this.#clock = clock
+    this.#attached = new AttachedTopics(deps)
     this.#pulls = new Pulls(
       {
         now: () => clock.now(),
@@ -177,8 +178,9 @@ export class Proxies {
     return this.#proxies.get(topic)?.sessions.get(sid)?.isInChannel === true
   }
 
-  /** A session is about to enter. What is streamed from now on waits for it. */
-  arrive(from: Subscriber, request: TopicRequest): Attachment {
+  /** A session is about to enter. What is streamed from now on waits for it. Null: its user has no room for more. */
+  arrive(from: Subscriber, request: TopicRequest): Attachment | null {
+    if (!this.#attached.add(from, request.topic)) return null
     const proxy = this.#proxy(request.topic)
     this.#reports.use(proxy)
     let attachment = proxy.sessions.get(from.sid)
@@ -188,9 +190,6 @@ export class Proxies {
     }
     attachment.asked++
     attachment.announcements = proxy.announcements
-    let places = this.#places.get(from.sid)
-    if (places === undefined) this.#places.set(from.sid, (places = new Set()))
-    places.add(request.topic)
     return attachment
   }
 
@@ -292,7 +291,7 @@ export class Proxies {
   /** The session is gone: detaches it everywhere. */
   forget(sid: SessionId): void {
     this.#pulls.forget(sid)
-    for (const topic of new Set(this.#places.get(sid))) this.depart(sid, topic)
+    for (const topic of this.#attached.of(sid)) this.depart(sid, topic)
   }
 
   /** Attaches the proxies of `partition` to its new owner. */
@@ -335,9 +334,7 @@ export class Proxies {
   }
 
   #detached(sid: SessionId, uid: UserId, topic: TopicName): void {
-    const places = this.#places.get(sid)
-    places?.delete(topic)
-    if (places?.size === 0) this.#places.delete(sid)
+    this.#attached.delete(sid, topic)
     if (kindOf(topic) === 'me') this.#watches.depart(uid, sid)
   }
 

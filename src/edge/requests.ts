@@ -336,8 +336,9 @@ export class Requests {
     from.deliver(errorMessage(addressee(from, request), why, this.#clock.now()))
   }
 
-  say(from: Subscriber, request: TopicRequest, reply: CtrlPart): void {
+  say(from: Subscriber, request: TopicRequest, reply: CtrlPart, done: () => void): void {
     from.deliver(replyMessage(addressee(from, request), reply, this.#clock.now()))
+    done()
   }
 }
 
@@ -388,10 +389,7 @@ function isClaimed(command: Command, { epoch }: Claims): boolean {
   return 'claimed' in command && command.claimed?.epoch === epoch
 }
 
-/**
- * Returns `why`, unless something may have been carried out: an earlier attempt, or the claim of
- * names, which everybody can see.
- */
+/** Returns `why`, unless something may have been carried out: an earlier attempt, or the claim of names, which everybody can see. */
 function truly(why: ErrorCode, command: Command, isDoubted: boolean): ErrorCode {
   const hasNames = 'claimed' in command && (command.claimed?.tags.length ?? 0) > 0
   return isDoubted || hasNames ? 'no-answer' : why

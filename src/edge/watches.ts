@@ -4,6 +4,7 @@ import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Watcher } from '../wire/topic-messages.ts'
+import { isRoot } from './addressee.ts'
 import type { LostChanges } from './lost-changes.ts'
 import type { Subscriber } from './topics.ts'
 import type { WatchCosts } from './watch-costs.ts'
@@ -255,10 +256,7 @@ export class Watches {
   /** False: the node has no room for so many topics. The user's sessions would miss news, so they are closed. */
   #makeRoom(uid: UserId, watching: Watching, topics: number): boolean {
     const sessions = [...watching.sessions.values()]
-    // Only root acts on behalf of others.
-    if (sessions.some(({ level, principal }) => level === 'root' || principal.uid !== uid))
-      return true
-    if (this.#deps.costs.admits(uid, topics)) return true
+    if (sessions.some(isRoot) || this.#deps.costs.admits(uid, topics)) return true
     for (const session of sessions) session.tooSlow?.()
     return false
   }

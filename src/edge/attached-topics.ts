@@ -1,0 +1,103 @@
+import type { SessionId } from '../chat/command.ts'
+import { notNow } from '../chat/replies.ts'
+import { kindOf } from '../ids/topic-name.ts'
+import type { TopicName } from '../ids/topic-name.ts'
+import type { UserId } from '../ids/user-id.ts'
+import { countUse, MemoryShare, SeldomLines } from '../limits.ts'
+import type { Counter, Logger } from '../ports.ts'
+import { isRoot } from './addressee.ts'
+import type { Subscriber } from './topics.ts'
+import { uncountedTopics, watchBytes } from './watch-costs.ts'
+import type { WatchCostsDeps } from './watch-costs.ts'
+
+/** Not final: room comes back when a lost connection of the user is found dead, or when others leave. */
+export const tooManyAttached = notNow(
+  'your sessions are attached to more topics than this node has memory for; {leave} some or close sessions, or ask its operator for a larger heap',
+)
+
+interface Attaching {
+  readonly topics: Set<TopicName>
+  /** Null: root. */
+  readonly payer: UserId | null
+}
+
+/**
+ * The topics to which each session is attached, or soon will be. All sessions of a user count together, and what they
+ * have beyond `uncountedTopics` shares a bound of memory (P10). An attachment has the price of a watch: both need a proxy.
+ */
+export class AttachedTopics {
+  readonly #sessions = new Map<SessionId, Attaching>()
+  readonly #counts = new Map<UserId, number>()
+  readonly #memory: MemoryShare
+  readonly #refused: Counter
+  readonly #logger: Logger
+  readonly #lines: SeldomLines
+
+  constructor({
+    clock,
+    logger,
+    metrics,
+    longAnswerBytes = Infinity,
+  }: Omit<WatchCostsDeps, 'debts'>) {
+    this.#logger = logger
+    this.#lines = new SeldomLines(clock)
+    this.#memory = new MemoryShare(
+      2 * longAnswerBytes,
+      metrics.gauge('attached_bytes', 'Memory for users who are attached to very many topics'),
+    )
+    this.#refused = metrics.counter(
+      'attached_refusals_total',
+      'Requests to attach that got 503, because their user is attached to very many topics',
+    )
+  }
+
+  of(sid: SessionId): TopicName[] {
+    return [...(this.#sessions.get(sid)?.topics ?? [])]
+  }
+
+  /** False: there is no room. A session always finds some on `me`, so the user's other devices still get news. */
+  add(from: Subscriber, topic: TopicName): boolean {
+    const session = this.#sessions.get(from.sid) ?? {
+      topics: new Set(),
+      payer: isRoot(from) ? null : from.uid,
+    }
+    if (session.topics.has(topic)) return true
+    if (session.payer !== null) {
+      if (kindOf(topic) !== 'me' && !this.#admits(session.payer)) return false
+      this.#count(session.payer, 1)
+    }
+    session.topics.add(topic)
+    this.#sessions.set(from.sid, session)
+    return true
+  }
+
+  delete(sid: SessionId, topic: TopicName): void {
+    const session = this.#sessions.get(sid)
+    if (session?.topics.delete(topic) !== true) return
+    if (session.payer !== null) this.#count(session.payer, -1)
+    if (session.topics.size === 0) this.#sessions.delete(sid)
+  }
+
+  /** A user may have as much as stays free. */
+  #admits(uid: UserId): boolean {
+    const bytes = this.#bytesOf(uid, 1)
+    if (bytes === 0 || bytes <= this.#memory.maxBytes - this.#memory.bytes - watchBytes) return true
+    this.#refused.add()
+    if (this.#lines.isDue('refused')) {
+      const attached = this.#counts.get(uid)
+      this.#logger.warn({ uid, attached }, 'the heap has no room for a user to attach to more')
+    }
+    return false
+  }
+
+  #count(uid: UserId, more: 1 | -1): void {
+    const bytes = this.#bytesOf(uid, more) - this.#bytesOf(uid, 0)
+    if (bytes !== 0) this.#memory.add(bytes)
+    countUse(this.#counts, uid, more)
+  }
+
+  /** What the user would take of the share with so many more attachments. */
+  #bytesOf(uid: UserId, more: number): number {
+    return Math.max(0, (this.#counts.get(uid) ?? 0) + more - uncountedTopics) * watchBytes
+  }
+}
