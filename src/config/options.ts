@@ -91,7 +91,7 @@ export const optionTable = {
     min: 1 * mib,
     max: 16_384 * mib,
     section: 'storage',
-    says: 'Rows that a node sends per second, to all others together, when partitions move or a node is refilled.',
+    says: 'Rows and files that a node sends per second, to all others together, when partitions move, a node is refilled or a copy is repaired.',
   },
   ...chatOptions,
   ...fileOptions,

@@ -33,6 +33,8 @@ interface ContentRange {
   readonly from: number
   readonly to: number
   readonly blocksAtOnce: number
+  /** As for {@link CopyLinks.fetch}. */
+  readonly isPaced: boolean
 }
 
 /** Reads a file from the copy of this node and from those of the others. */
@@ -49,6 +51,7 @@ export class ClusterReads {
     { size, hash }: FileFacts,
     from: number,
     to: number,
+    isPaced = false,
   ): AsyncGenerator<Uint8Array> {
     const isLarge = to - from > blockBytes && this.#largeReads < maxLargeReads
     const blocksAtOnce = isLarge ? blocksOfLargeRead : 1
@@ -56,17 +59,12 @@ export class ClusterReads {
     try {
       // A node that has failed at one place may have what follows.
       for (let at = from; at < to;) {
-        let reached = yield* this.#readFromEach({ file, hash, from: at, to, blocksAtOnce })
+        const range = { file, hash, from: at, to, blocksAtOnce, isPaced }
+        let reached = yield* this.#readFromEach(range)
         // A damaged block takes good ones before it along, if they are read or sent together.
         const blockEnd = at - (at % blockBytes) + blockBytes
         if (reached === at && blockEnd < to) {
-          reached = yield* this.#readFromEach({
-            file,
-            hash,
-            from: at,
-            to: blockEnd,
-            blocksAtOnce: 1,
-          })
+          reached = yield* this.#readFromEach({ ...range, to: blockEnd, blocksAtOnce: 1 })
         }
         if (reached === at) throw new FileUnavailable(`no node has bytes ${at} to ${to} of ${size}`)
         at = reached
@@ -76,9 +74,10 @@ export class ClusterReads {
     }
   }
 
-  /** The copy of one node. Ends early or throws if that gives no more. */
+  /** The copy of one node, paced. Ends early or throws if that gives no more. */
   copyAt(node: NodeIndex, file: FileId, { size, hash }: FileFacts): AsyncGenerator<Uint8Array> {
-    return this.#readFrom(node, { file, hash, from: 0, to: size, blocksAtOnce: blocksOfLargeRead })
+    const whole = { file, hash, from: 0, to: size }
+    return this.#readFrom(node, { ...whole, blocksAtOnce: blocksOfLargeRead, isPaced: true })
   }
 
   /** Each node continues where the one before has ended, this one first. Returns how far they came. */
@@ -113,7 +112,7 @@ export class ClusterReads {
     const partBytes = readsPerPart * range.blocksAtOnce * blockBytes
     for (let at = range.from; at < range.to;) {
       const end = Math.min(range.to, at - (at % blockBytes) + partBytes)
-      const chunks = await this.#deps.links.fetch(node, range.file, at, end)
+      const chunks = await this.#deps.links.fetch(node, range.file, at, end, range.isPaced)
       const part: Uint8Array[] = []
       try {
         for await (const chunk of chunks ?? []) part.push(chunk)

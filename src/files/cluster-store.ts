@@ -252,14 +252,16 @@ export class ClusterStore implements FileStore {
   async #fetch(file: FileId, facts: FileFacts): Promise<boolean> {
     const { links, space } = this.#deps
     if (space.isFull) return false
+    const isPaced = true
     let isAnyBroken = false
     for (const node of this.#others(file)) {
-      const got = await this.#copy(file, facts, node, () => links.fetch(node, file, 0, facts.size))
+      const whole = () => links.fetch(node, file, 0, facts.size, isPaced)
+      const got = await this.#copy(file, facts, node, whole)
       if (got === 'whole') return true
       isAnyBroken ||= got === 'broken'
     }
     if (!isAnyBroken && facts.size > 0) return false // an empty file needs nobody's blocks
-    const blocks = async () => lasting(this.read(file, facts, 0, facts.size))
+    const blocks = async () => lasting(this.#reads.read(file, facts, 0, facts.size, isPaced))
     return (await this.#copy(file, facts, 'all', blocks)) === 'whole'
   }
 

@@ -22,8 +22,10 @@ const answerMs = 2_000
 const beginMs = 4_000
 /** How long a part waits for its turn, ms. Then it is dropped: it would come too late, and hold up those behind it. */
 const partWaitMs = beginMs - 1_000
-/** Parts that this node sends at the same time. They have places of their own, so downloads and uploads never wait for each other. */
+/** Parts that this node sends at the same time. They have places of their own, so downloads and uploads never wait for each other. Paced parts have as many again. */
 const maxParts = 12
+/** Paced parts go in slices of this size. A whole block would hold up the messages on a line of 10 Mbit/s for 0.2 s. */
+const sliceBytes = 32 * 1024
 /** Copies that it sends to one node at the same time: its disk may hang. Others wait for their turn. */
 const maxCopiesToNode = 8
 /** The same for all nodes together. Two that hang leave a third one all its places. */
@@ -38,6 +40,8 @@ const maxEarly = 4
 export interface CopyLinkDeps {
   readonly copies: Copies
   readonly bulk: BulkPort
+  /** The rate of what this node sends in the background. Snapshots use it, too. */
+  readonly pace: { take(bytes: number): Promise<void> }
   readonly space: { readonly isFull: boolean }
   readonly bootId: BootId
   post(to: NodeIndex, message: PeerMessage): boolean
@@ -55,8 +59,8 @@ type CopyHeader = readonly [kind: 'copy', file: FileId, hash: string, check: num
 type EarlyHeader = readonly [kind: 'early', file: FileId]
 /** The part that was requested under this number. */
 type PartHeader = readonly [kind: 'part', n: number]
-/** Asks for content [from, to) as a stream under a number; without one, only whether there is a copy. */
-type Question = readonly [file: FileId, n: number, from: number, to: number]
+/** Asks for content [from, to) as a stream under a number; without one, only whether there is a copy. Nodes of 0.3.28 ignore `isPaced`. */
+type Question = readonly [file: FileId, n: number, from: number, to: number, isPaced?: boolean]
 
 interface Awaited {
   begin(chunks: AsyncIterable<Uint8Array>): void
@@ -76,6 +80,7 @@ export class CopyLinks {
   readonly #requests: PeerRequests
   readonly #pushes = new Places(maxCopies)
   readonly #parts = new Places(maxParts)
+  readonly #pacedParts = new Places(maxParts)
   readonly #looks = new Places(maxLooks)
   readonly #lines = new Map<NodeIndex, Line>()
   readonly #awaited = new Map<number, Awaited>()
@@ -127,16 +132,18 @@ export class CopyLinks {
   /**
    * Gets content [from, to) of the node's copy. Null if it has none or does not answer. It ends early where the copy is damaged.
    * It takes one of few places there until it has been read, so do not read it at the pace of a client.
+   * `isPaced`: no client waits for it, so the node sends it at the rate of its `pace`.
    */
   async fetch(
     node: NodeIndex,
     file: FileId,
     from: number,
     to: number,
+    isPaced = false,
   ): Promise<AsyncIterable<Uint8Array> | null> {
     const n = ++this.#lastNumber
     const stream = this.#await(n)
-    if ((await this.#ask(node, [file, n, from, to])) === true) return stream.read()
+    if ((await this.#ask(node, [file, n, from, to, isPaced])) === true) return stream.read()
     stream.giveUp()
     return null
   }
@@ -177,7 +184,7 @@ export class CopyLinks {
     })
   }
 
-  async #serve(from: NodeIndex, [file, n, low, high]: Question): Promise<boolean> {
+  async #serve(from: NodeIndex, [file, n, low, high, isPaced]: Question): Promise<boolean> {
     const { clock, copies } = this.#deps
     const until = clock.monotonic() + partWaitMs
     const withCopy = async (use: (reader: CopyReader) => unknown): Promise<boolean> => {
@@ -192,11 +199,14 @@ export class CopyLinks {
     }
     if (!(await this.#looks.run(() => withCopy(() => {})))) return false
     if (n === 0) return !copies.isUnsynced(file) // who asks may then remove the last other copy
-    if (this.#parts.waiting >= maxWaitingParts) return false
+    const places = isPaced === true ? this.#pacedParts : this.#parts
+    if (places.waiting >= maxWaitingParts) return false
     // A part that waits holds no file.
-    const send = (reader: CopyReader) =>
-      this.#send(from, file, ['part', n], this.#whileReadable(file, reader.read(low, high)))
-    this.#parts
+    const send = (reader: CopyReader) => {
+      const blocks = this.#whileReadable(file, reader.read(low, high))
+      return this.#send(from, file, ['part', n], isPaced === true ? this.#paced(blocks) : blocks)
+    }
+    places
       .run(async () => clock.monotonic() < until && withCopy(send))
       .catch((error: unknown) => this.#unreadable(file, error))
     return true
@@ -208,6 +218,16 @@ export class CopyLinks {
       yield* blocks
     } catch (error) {
       this.#unreadable(file, error)
+    }
+  }
+
+  async *#paced(blocks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const block of blocks) {
+      for (let at = 0; at < block.length; at += sliceBytes) {
+        const slice = block.subarray(at, at + sliceBytes)
+        await this.#deps.pace.take(slice.length)
+        yield slice
+      }
     }
   }
 

@@ -17,6 +17,7 @@ import type { ClusterStoreDeps } from './cluster-store.ts'
 import type { Copies } from './copies.ts'
 import type { CopyDamaged } from './copy-format.ts'
 import { CopyLinks } from './copy-links.ts'
+import type { CopyLinkDeps } from './copy-links.ts'
 import { CopyScrub } from './copy-scrub.ts'
 import { Downloads } from './download.ts'
 import { FileChecks } from './file-checks.ts'
@@ -34,6 +35,7 @@ export interface FilesDeps
   extends
     FileChecksDeps,
     Pick<ClusterStoreDeps, 'reachable' | 'rttMs' | 'isAnyAway' | 'ask'>,
+    Pick<CopyLinkDeps, 'pace'>,
     Pick<UploadDeps, 'order' | 'limits' | 'otherKeepers'> {
   readonly copies: Copies
   /** The bucket that keeps the files; null: the nodes do. */

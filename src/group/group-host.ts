@@ -67,7 +67,7 @@ export class GroupHost {
   readonly #catchUp: CatchUpWindow
   readonly #quiescence: Quiescence
   readonly #compaction: Compaction
-  readonly #source: SnapshotSource
+  readonly snapshots: SnapshotSource
   readonly #sink: SnapshotSink
   readonly #meters: HostMeters
   #dirty: Group[] = []
@@ -103,7 +103,7 @@ export class GroupHost {
     const bytesPerSecond = options.snapshotBytesPerSecond
     this.#sink = new SnapshotSink({ ...deps, guard })
     const isExchanging = (id: GroupId): boolean => this.#sink.isInstalling(id)
-    this.#source = new SnapshotSource({ ...deps, bytesPerSecond, guard, isExchanging })
+    this.snapshots = new SnapshotSource({ ...deps, bytesPerSecond, guard, isExchanging })
     this.#compaction = new Compaction({
       ...deps,
       sync: () => store.sync(),
@@ -176,7 +176,7 @@ export class GroupHost {
     if (group === undefined) return
     this.#groups.delete(id)
     this.#compaction.forget(group)
-    this.#source.forget(group)
+    this.snapshots.forget(group)
     this.#quiescence.forget(group)
     group.close()
     this.#meters.groups.set(this.#groups.size)
@@ -248,7 +248,7 @@ export class GroupHost {
    */
   async exactly<T>(id: GroupId, look: (index: Index) => T): Promise<T | null> {
     const group = this.#groups.get(id)
-    return group === undefined ? null : this.#source.exactly(group, look)
+    return group === undefined ? null : this.snapshots.exactly(group, look)
   }
 
   /** Ends all groups. Nothing is sent, stored or reported from now on. */
@@ -258,7 +258,7 @@ export class GroupHost {
     this.#ticker.stop()
     for (const id of this.#groups.keys()) this.close(id)
     this.#appends.close()
-    this.#source.close()
+    this.snapshots.close()
   }
 
   /** Groups that do not vote here yet, because this node has lost the end of its log. */
@@ -300,7 +300,7 @@ export class GroupHost {
       if (hangs) for (const group of this.#groups.values()) if (group.isLeader) group.handOver()
       if (this.#beats.tick()) this.#schedule()
       this.#compaction.tick()
-      this.#source.tick()
+      this.snapshots.tick()
       this.#sink.tick()
     })
   }
@@ -363,7 +363,7 @@ export class GroupHost {
       clock,
       unstored: new Unstored(this.#options.maxUnstoredBytes, this.#deps.metrics),
       logger,
-      snapshots: this.#source,
+      snapshots: this.snapshots,
       refilled: (id) => this.#refilled(id),
       post: (group, m, isSpare = false) => {
         if (m.kind === 'append') this.#appends.post(group.id, m, isSpare)

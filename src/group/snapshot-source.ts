@@ -89,7 +89,10 @@ export class SnapshotSource {
       failed: metrics.counter('group_snapshots_failed_total', 'Snapshots that did not arrive'),
       wanted: metrics.counter('group_snapshots_wanted_total', 'Snapshots asked for by a core'),
       bytes: metrics.counter('group_snapshot_sent_bytes_total', 'Bytes of rows sent in snapshots'),
-      held: metrics.gauge('group_snapshots_held', 'Snapshot streams that wait for their rate'),
+      held: metrics.gauge(
+        'group_snapshots_held',
+        'Streams of snapshots and files that wait for their rate',
+      ),
     }
   }
 
@@ -218,11 +221,16 @@ export class SnapshotSource {
     return end
   }
 
-  async #pass(bytes: number): Promise<void> {
+  /** Resolves when `bytes` more may be sent. Copies of files share this rate, because they share the line. */
+  async take(bytes: number): Promise<void> {
     const turn = this.#pace.take(bytes)
     this.#meters.held.set(this.#pace.waiting)
     await turn
     this.#meters.held.set(this.#pace.waiting)
+  }
+
+  async #pass(bytes: number): Promise<void> {
+    await this.take(bytes)
     this.#meters.bytes.add(bytes)
   }
 

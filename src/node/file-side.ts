@@ -8,6 +8,7 @@ import { Files } from '../files/files.ts'
 import { readS3Settings } from '../files/bucket.ts'
 import type { S3Settings } from '../files/bucket.ts'
 import type { Group } from '../group/group.ts'
+import type { GroupHost } from '../group/group-host.ts'
 import { metaGroup } from '../ids/group-id.ts'
 import { noNode } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
@@ -32,6 +33,7 @@ export interface FileSideDeps {
   readonly partitions: number
   readonly store: Store
   readonly meta: MetaGroup
+  readonly groups: GroupHost
   readonly replicas: Replicas
   readonly placement: Pick<PlacementLink, 'reports'>
   readonly peers: Peers
@@ -137,6 +139,7 @@ export function filesOf(deps: FileSideDeps): Files {
     ask: (entity, ask) => topics.hub.ask(entity, ask),
     order: (entity, ask) => topics.hub.order(entity, ask),
     bulk: peers,
+    pace: deps.groups.snapshots,
     space,
     post: (to, m) => peers.post(to, m),
     clock,

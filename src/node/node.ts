@@ -229,19 +229,14 @@ export class FlotillaNode implements RunningNode {
   }
 
   #makeGroups(): GroupHost {
-    const { clock, timers, random, logger, metrics } = this.#deps
     return new GroupHost({
+      ...this.#deps,
       node: this.identity.index,
       log: this.#log,
       store: this.#store,
-      timers,
-      clock,
-      random,
-      logger: logger.child({ room: 'group' }),
-      metrics,
+      logger: this.#deps.logger.child({ room: 'group' }),
       peers: new RaftLinks(() => this.#peers),
       bulk: this.#peers,
-      space: this.#deps.space,
       options: raftOptions(this.#config, this.#deps),
       onFatal: (error: Error) => this.#deps.fatal(error),
     })
@@ -270,6 +265,7 @@ export class FlotillaNode implements RunningNode {
       ...opened,
       config: this.#config,
       node: this.#deps,
+      groups: this.#groups,
       replicas: this.#replicas,
       peers: this.#peers,
       router: this.#router,

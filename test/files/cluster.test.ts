@@ -49,6 +49,7 @@ test('all keepers get a copy, and a node without one serves it, too', async () =
   const { url } = await upload(bytes, 4)
   await expect.poll(() => world.holders(url), soon).toEqual([1, 2, 3])
   expect((await bytesFrom(4, url)).equals(bytes)).toBe(true)
+  expect(world.pacedBytes).toBe(0) // people wait for both
 })
 
 test('a node without a copy passes over a keeper with a slow link', async () => {
@@ -148,6 +149,7 @@ test('a damaged copy is never served, and is replaced', async () => {
   const isRepaired = damage(1, url, 500_000) // in the second block: the first is sent before it is noticed
   expect((await bytesFrom(1, url)).equals(bytes)).toBe(true)
   await expect.poll(isRepaired, soon).toBe(true)
+  expect(world.pacedBytes).toBe(bytes.length)
 })
 
 /** Flips a bit of a node's copy. The result tells whether the copy is as before again. */
@@ -284,6 +286,7 @@ test('a node that is no keeper any more gives its copies up when the others have
   fourth.isUp = true
   await expect.poll(() => world.holders(url), soon).toEqual([1, 2, 4])
   await expect.poll(() => third.files.left, soon).toEqual([])
+  expect(world.pacedBytes).toBeGreaterThanOrEqual(2 * 700_000) // the new copy, and the proof of one
 })
 
 test('a keeper lacks a file while a node that is away may have it; one that nobody has is named', async () => {

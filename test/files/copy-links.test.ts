@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { CopyDamaged } from '../../src/files/copy-format.ts'
 import { CopyLinks } from '../../src/files/copy-links.ts'
 import type { CopyLinkDeps } from '../../src/files/copy-links.ts'
+import { Pace } from '../../src/group/pace.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { PeerMessage } from '../../src/wire/peer-frames.ts'
@@ -56,6 +57,29 @@ test('P10: parts that wait for their turn hold no file, and are dropped when nob
   for (const go of begun.splice(0)) go()
   await setImmediate()
   expect([files.open, begun.length]).toEqual([0, 0])
+})
+
+test('P10: paced parts share one rate, go in small slices, and hold up no download', async () => {
+  const time = new VirtualTime()
+  const reader = { read: () => [Buffer.alloc(256 * 1024)], close: async () => {} }
+  const sent = { paced: [] as number[], download: [] as number[] }
+  const download = 13
+  const openBulk = (_to: number, [, n]: [string, number]) => ({
+    write: async ({ length }: Buffer) => sent[n === download ? 'download' : 'paced'].push(length),
+    end: async () => {},
+  })
+  const pace = new Pace(1024 * 1024, time, time)
+  const rest = { copies: { reader: async () => reader }, bulk: { openBulk }, post: () => true }
+  const links = new CopyLinks({ ...systemOf(time), ...rest, pace } as unknown as CopyLinkDeps)
+  for (let n = 1; n <= download; n++) {
+    links.receive(2, [peerKinds.fileQuestion, 1, n, ['a', n, 0, 1, n !== download]])
+  }
+  await setImmediate()
+  expect(sent.download).toEqual([256 * 1024])
+  await time.advance(1_000)
+  expect(sent.paced).toEqual(Array(35).fill(32 * 1024)) // a second and a tenth
+  await time.advance(2_000)
+  expect(sent.paced).toHaveLength(12 * 8)
 })
 
 /** A run of a node that has just asked node 2 for a part. `answer`: node 2 promises it. `send`: its stream comes to `to`. */

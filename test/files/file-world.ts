@@ -77,6 +77,8 @@ export class FileWorld {
   readonly gauges = new Map<string, number>()
   /** Who has sent a message to whom: `4>1`. */
   readonly posted = new Set<string>()
+  /** What all nodes have sent at the rate of the background, bytes. */
+  pacedBytes = 0
   /** What clients of HTTP were charged. */
   paidMs = 0
   /** Ahead of the clock, ms. */
@@ -203,6 +205,7 @@ export class FileWorld {
       order: (entity, ask) =>
         this.isCutOff ? Promise.resolve(new Unanswered('no-owner')) : this.ask(entity, ask),
       bulk: { openBulk: (to, header) => new Stream(this.nodes.get(to), header) },
+      pace: { take: async (bytes) => void (this.pacedBytes += bytes) },
       bootId: 1,
       post: (to, message) => this.#post(self, to, message),
       pauses: { roundMs: 20, soonMs: 20, partitionMs: 1 },
