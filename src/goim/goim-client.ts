@@ -196,6 +196,7 @@ export class GoimClient implements Translator {
       // A push does not say who writes. Visitors of a room may share one user.
       const isOwn = isChat && data.from === this.#uid
       if (isOwn || (isChat && !this.#accepts.has(operationOf(data)))) return
+      if (isChat && this.#chats?.isOld(data) === true) return
       this.#client.sendShared(message, 'push', () => pushOf(message, data, isWebSocket))
       if (isChat) this.#chats?.received(data)
     } else if (pres?.topic === 'me' && pres.what === 'msg') {

@@ -26,6 +26,8 @@ export class OwnChats {
   readonly #firsts = new Map<string, number>()
   /** For each chat: up to which message the user has had all. Whoever leaves a chat loses their received mark there. */
   readonly #had = new Map<string, number>()
+  /** Chats that are read from before the received mark: up to which message another device has had them. */
+  readonly #hadElsewhere = new Map<string, number>()
   readonly #marks = new Map<string, number>()
   /** When the connection began, ms. */
   readonly #cameAt: number
@@ -57,6 +59,11 @@ export class OwnChats {
     else if (seq < first) this.#firsts.set(chat, seq)
   }
 
+  /** True for a message that is older than the connection, and that another device has had. */
+  isOld({ topic, seq, ts }: DataObject): boolean {
+    return seq <= (this.#hadElsewhere.get(topic) ?? 0) && Date.parse(ts) < this.#cameAt
+  }
+
   /** The client has got a message. */
   received({ topic, seq }: DataObject): void {
     this.#hasHad(topic, seq)
@@ -67,6 +74,7 @@ export class OwnChats {
   /** The session is no longer attached to the chat. */
   left(chat: string): void {
     this.#firsts.delete(chat)
+    this.#hadElsewhere.delete(chat)
   }
 
   async #read(chat: string, heard: number): Promise<void> {
@@ -82,12 +90,14 @@ export class OwnChats {
     if (answer === undefined) return this.#later(chat, heard)
     const row = answer as MeRow | null
     const first = this.#firsts.get(chat) ?? heard // another one may have come meanwhile
-    const isOld = row === null || row.touched < this.#services.clock.now() - missedForMs
+    const isStale = row === null || row.touched < this.#services.clock.now() - missedForMs
     if (row !== null) this.#hasHad(chat, this.#passedIn(chat, row))
-    const missedAfter = isOld ? Infinity : (this.#had.get(chat) ?? 0)
+    const missedAfter = isStale ? Infinity : (this.#had.get(chat) ?? 0)
     const cursor = Math.min(missedAfter, first - 1)
     const isNothingNew = first === Infinity && cursor >= (row?.seq ?? 0)
     if (isNothingNew) return this.left(chat)
+    const elsewhere = Math.min(row?.missedAfter ?? 0, first - 1)
+    if (elsewhere > cursor) this.#hadElsewhere.set(chat, elsewhere)
     const answered = ({ code }: CtrlObject): void => {
       if (isPassing(code)) this.#later(chat, heard)
       else if (code >= 300) this.left(chat)

@@ -79,3 +79,32 @@ test.for(['kim', 'goim'])(
     expect(await shown()).toEqual(['hello', 'again'])
   },
 )
+
+test.for(['kim', 'goim'])(
+  'a client of %s gets no old messages of a chat that its user takes up again on another device',
+  async (protocol) => {
+    const { world, ann, ben, chat, connect, say } = await cluster()
+    await say(ann, chat, 'long ago')
+    await say(ben, chat, 'I know')
+    await ben.ask(chat, { kind: 'leave', unsub: true })
+    const shown = await connect(protocol)
+    await ben.sub(chat)
+    ben.send(chat, { kind: 'note', what: 'read', seq: 2 })
+    await pass(world, 300)
+    await say(ann, chat, 'hello again')
+    expect(await shown()).toEqual(['hello again'])
+  },
+)
+
+test('a client of goim gets no message that is too old to be missed, and that its user has read since', async () => {
+  const { world, ann, ben, chat, connect, say } = await cluster()
+  await ben.sub(chat)
+  await say(ann, chat, 'last month')
+  const now = world.time.now.bind(world.time)
+  world.time.now = () => now() + 30 * 86_400_000
+  const shown = await connect('goim')
+  ben.send(chat, { kind: 'note', what: 'read', seq: 1 })
+  await pass(world, 300)
+  await say(ann, chat, 'today')
+  expect(await shown()).toEqual(['today'])
+})
