@@ -14,6 +14,8 @@ import type { ProxyTopic } from './proxy-topic.ts'
 const maxQuestions = 16
 /** Pause before a question is asked again that has failed, or whose answer the list contradicts, ms. */
 const askAgainMs = 1_000
+/** Answers of a topic that may contradict the list. Above: the list counts, as it does for an app that fetches it. */
+const maxContradictions = 60
 /** The longest time that a `gone` waits for the topic's answer, ms. Above: it is told, and is nearly always true. */
 const maxDoubtMs = limits.requestDeadlineMs
 
@@ -126,7 +128,7 @@ export class LostChanges {
     for (const take of doubt?.sessions.values() ?? []) take(row)
   }
 
-  async #ask(change: LostChange, me: ProxyTopic): Promise<void> {
+  async #ask(change: LostChange, me: ProxyTopic, contradictions = 0): Promise<void> {
     const { uid, topic, gone } = change
     const isUntold = (): boolean => this.#untold.get(keyOf(uid, topic)) === change
     const answer = await this.#queue.run(uid, async () =>
@@ -134,12 +136,16 @@ export class LostChanges {
     )
     if (!isUntold()) return
     if (me.isIdle) return this.forget(uid, topic)
+    const again = (count: number): void =>
+      void this.#deps.timers.after(askAgainMs, () => void this.#ask(change, me, count))
+    if (answer === undefined) return again(contradictions)
     const row = rowOfMember(answer)
     // If the topic says otherwise, the list will change again. But that may be lost, too, and so may a change back.
-    if (answer === undefined || gone !== (row === null))
-      return void this.#deps.timers.after(askAgainMs, () => void this.#ask(change, me))
+    if (gone !== (row === null) && contradictions < maxContradictions)
+      return again(contradictions + 1)
     this.forget(uid, topic)
-    me.receive(row === null ? newsOfChange('gone', change) : newsOfRow(topic, row))
+    if (gone) me.receive(newsOfChange('gone', change))
+    else if (row !== null) me.receive(newsOfRow(topic, row))
   }
 }
 

@@ -4,6 +4,7 @@ import { openGroupTopic } from '../../src/session/open-groups.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
+import { pass } from './drawn-links.ts'
 import { LateLinks } from './late-links.ts'
 import { unheard } from './unheard.ts'
 import type { World } from './world.ts'
@@ -124,6 +125,31 @@ test('if they leave again, and the node hears neither, they are told `gone`', as
   })
   await world.settle(1_000)
   expect(app.pres('gone')).toEqual([{ topic: 'me', src: anna.uid, what: 'gone' }])
+})
+
+test('if their list lags for a minute, it counts, and the topic is asked no more', async () => {
+  const { world, anna, app, catchUp } = await laggingScene()
+  await pass(world, 70_000)
+  expect(app.pres('gone')).toEqual([{ topic: 'me', src: anna.uid, what: 'gone' }])
+  await catchUp()
+  expect(app.pres('acs')).toMatchObject([{ topic: 'me', src: anna.uid }])
+})
+
+test('a chat that only the list has is asked for no longer than a minute', async () => {
+  const { world, ben, chat, app } = await scene()
+  await ben.ask(chat, quit)
+  await unheard(world, async () => {
+    await ben.sub(chat)
+    await world.settle()
+    delay(world, ([kind]) => kind === topicKinds.outbox)
+    await ben.ask(chat, quit)
+  })
+  await pass(world, 70_000)
+  const questions: TopicMessage[] = []
+  delay(world, (it) => JSON.stringify(it).includes('"kind":"row"') && questions.push(it) > 0)
+  await pass(world, 2_000)
+  expect(questions).toEqual([])
+  expect(app.pres('acs')).toEqual([])
 })
 
 test.for([{}, { ims: 1 }])(
