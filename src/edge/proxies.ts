@@ -102,8 +102,7 @@ export class Proxies {
       later: (task, why) => this.#later(task, why),
     })
     this.#watchCalls = new WatchCalls({
-      calls,
-      metrics: deps.metrics,
+      ...deps,
       isCurrent: (proxy) => this.#isCurrent(proxy),
       isWatching: (uid, topic) => this.#proxies.get(topic)?.watchers.has(uid) === true,
       tellOwner: (topic, message) => this.#tellOwner(topic, message),

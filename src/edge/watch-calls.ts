@@ -4,7 +4,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { FairQueue, limits } from '../limits.ts'
 import type { EndTask } from '../limits.ts'
-import type { Metrics } from '../ports.ts'
+import type { Clock, Metrics } from '../ports.ts'
 import { expandData, topicKinds } from '../wire/topic-messages.ts'
 import type { TopicMessage, Watcher } from '../wire/topic-messages.ts'
 import type { Calls } from './calls.ts'
@@ -17,8 +17,12 @@ import type { ProxyTopic } from './proxy-topic.ts'
  */
 export const maxWatchCalls = 1_000
 
+/** How far the time of an owner may be ahead, ms. A later change was made by a wrong clock, and would be news at each login. */
+const maxAheadMs = 5_000
+
 export interface WatchCallsDeps {
   readonly calls: Calls
+  readonly clock: Clock
   readonly metrics: Metrics
   /** False for a proxy that everybody has left. */
   isCurrent(proxy: ProxyTopic): boolean
@@ -119,7 +123,8 @@ export class WatchCalls {
         deps.known(uid, proxy.name, modes[0]?.[4])
         if (since === undefined) return 'done'
         // Apps may have fetched the row, or the card of the other user, before the owner knew that they listen.
-        if (updated > since && deps.isCurrent(proxy)) tellToFetch(proxy, uid)
+        const isChanged = updated > since && updated <= deps.clock.now() + maxAheadMs
+        if (isChanged && deps.isCurrent(proxy)) tellToFetch(proxy, uid)
         if (touched >= since) this.#tellLast(proxy, uid, seq, since)
         return 'done'
       },

@@ -204,6 +204,18 @@ test('so it does if its first watch fails behind a later one', async () => {
   expect(later.pres('upd')).toEqual([{ topic: 'me', src: group, what: 'upd' }])
 })
 
+test('a row that has changed while the clocks were an hour ahead is no news at each login', async () => {
+  const { world, anna, app } = await scene()
+  app.gone()
+  const now = world.time.now.bind(world.time)
+  world.time.now = () => now() + 3_600_000
+  await anna.ask(group, { kind: 'set', desc: { public: { fn: 'new' } } })
+  world.time.now = now
+  const later = app.beside('later')
+  await later.me()
+  expect(later.pres('upd')).toEqual([])
+})
+
 test('who has left an open group gets no row of it, although they could visit it', async () => {
   const { world, anna, ben, app } = await scene()
   const open = 'live://1000'

@@ -204,6 +204,7 @@ test('of many changes that wait for their turn the owner is told only the last',
   }
   const watchCalls = new WatchCalls({
     calls: { call, ownerOf: (_partition) => 1, termOf: (_partition) => 7 } as Calls,
+    clock: { now: () => 0, monotonic: () => 0 },
     metrics: noMetrics,
     isCurrent: () => true,
     isWatching: () => true,
