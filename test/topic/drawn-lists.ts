@@ -144,6 +144,16 @@ class Keeper extends App {
   }
 }
 
+/** Another device of a user, on which they act. */
+class Device extends App {
+  /** Hears the number of each message that it has written. */
+  wrote = (_seq: number): void => {}
+
+  protected override take({ ctrl }: any): void {
+    if (ctrl?.code === 202) this.wrote(ctrl.params.seq)
+  }
+}
+
 const channel = grpTopic(77, 89)
 
 class Lists implements Story {
@@ -222,7 +232,6 @@ class Lists implements Story {
   }
 
   #follow(name: string, event: TopicEvent): void {
-    if (event.kind === 'data') this.#last = event.seq
     if (name !== channel || event.kind !== 'modes' || event.uid !== this.#users[1]) return
     if (!event.member) return
     this.#isRenamed ||= this.#reads === (event.reader !== true)
@@ -278,7 +287,8 @@ class Lists implements Story {
   }
 
   #act(at: number): App {
-    const app = new App(...this.#login(at))
+    const app = new Device(...this.#login(at))
+    app.wrote = (seq) => (this.#last = seq)
     if (app.isRefused) app.gone()
     return app
   }

@@ -40,9 +40,7 @@ test.for(
 })
 
 test.for([
-  ['counts right after an unheard return and an unheard deletion', 721],
   ['drops a group from which its user is removed while it comes to `me`', 2_004],
-  ['counts right in a chat to which its user is back before their list knows it', 2_248],
   ['shows the right rights although the news of a return come behind later ones', 3_844],
 ] as const)('an app %s', async ([, seed]) => {
   expect(await playDrawn(lists, seed)).toEqual([])

@@ -82,6 +82,23 @@ test('so does the node, if the user is back before it has told them that they ha
   expect(app.pres('upd')).toEqual([{ topic: 'me', src: group, what: 'upd' }])
 })
 
+test('after an unheard return, a lost read mark is told although it is below that of the stay before', async () => {
+  const { world, anna, ben, chat, app } = await scene()
+  for (const text of ['one', 'two']) anna.publish(chat, text)
+  await ben.sub(chat)
+  const read = (seq: number) => (
+    ben.send(chat, { kind: 'note', what: 'read', seq }),
+    world.settle()
+  )
+  await read(2)
+  await unheard(world, async () => {
+    await ben.ask(chat, quit)
+    await ben.sub(chat)
+  })
+  await unheard(world, () => read(1))
+  expect(app.pres('read').map(({ seq }) => seq)).toEqual([2, 1])
+})
+
 /** Holds such messages back. The result lets them go. */
 function delay(world: World, isLate: (message: TopicMessage) => boolean): () => Promise<void> {
   const post = world.post.bind(world)
