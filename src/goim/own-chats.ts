@@ -31,6 +31,8 @@ export class OwnChats {
   readonly #marks = new Map<string, number>()
   /** When the connection began, ms. */
   readonly #cameAt: number
+  /** All chats in the user's list were looked at once. */
+  #isCaughtUp = false
 
   constructor(client: TranslatedClient, services: ProtocolServices, uid: UserId) {
     this.#client = client
@@ -50,6 +52,7 @@ export class OwnChats {
       const some = chats.slice(at, at + chatsAtOnce)
       await Promise.all(some.map((chat) => this.#read(clientTopicName(chat, this.#uid), Infinity)))
     }
+    this.#isCaughtUp = true
   }
 
   /** There is a message in a chat. */
@@ -81,6 +84,7 @@ export class OwnChats {
     if (this.#firsts.has(chat)) return
     this.#firsts.set(chat, heard)
     const uid = this.#uid
+    const mayBeNew = this.#isCaughtUp
     await this.#client.paysForQuestions(1)
     const answer = await this.#services.topics.ask(p2pName(uid, chat as UserId), {
       kind: 'row',
@@ -91,7 +95,7 @@ export class OwnChats {
     const row = answer as MeRow | null
     const first = this.#firsts.get(chat) ?? heard // another one may have come meanwhile
     const isStale = row === null || row.touched < this.#services.clock.now() - missedForMs
-    if (row !== null) this.#hasHad(chat, this.#passedIn(chat, row))
+    if (row !== null) this.#hasHad(chat, this.#passedIn(chat, row, mayBeNew))
     const missedAfter = isStale ? Infinity : (this.#had.get(chat) ?? 0)
     const cursor = Math.min(missedAfter, first - 1)
     const isNothingNew = first === Infinity && cursor >= (row?.seq ?? 0)
@@ -106,11 +110,12 @@ export class OwnChats {
   }
 
   /** Up to which message the client needs none. Other devices raise the received mark, so that counts only for what is older than the connection. */
-  #passedIn(chat: string, row: MeRow): number {
+  #passedIn(chat: string, row: MeRow, mayBeNew: boolean): number {
     const oldest = row.seq - maxMissed
     const marked = row.missedAfter ?? Math.max(row.recv, oldest)
-    const isFollowed = this.#had.has(chat) || (row.joined ?? 0) > this.#cameAt
-    return isFollowed ? Math.min(marked, oldest) : marked
+    // Clocks differ. So a chat that was there at the beginning may seem younger than the connection.
+    const isYoung = mayBeNew && (row.joined ?? 0) > this.#cameAt
+    return this.#had.has(chat) || isYoung ? Math.min(marked, oldest) : marked
   }
 
   #hasHad(chat: string, seq: number): void {

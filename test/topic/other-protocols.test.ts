@@ -108,3 +108,14 @@ test('a client of goim gets no message that is too old to be missed, and that it
   await say(ann, chat, 'today')
   expect(await shown()).toEqual(['today'])
 })
+
+test('a client of goim gets nothing again of a chat that an owner with a fast clock has just begun', async () => {
+  const { world, ann, ben, chat, connect, say } = await cluster()
+  const now = world.time.now.bind(world.time)
+  world.time.now = () => now() + 2_000
+  await say(ann, chat, 'hello')
+  await say(ben, chat, 'I know')
+  world.time.now = now
+  const shown = await connect('goim')
+  expect(await shown()).toEqual([])
+})
