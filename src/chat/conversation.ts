@@ -22,7 +22,6 @@ import { evaluateNote } from './evaluate-note.ts'
 import { earlierAnswer, evaluatePub } from './evaluate-pub.ts'
 import { evaluateSet, followLimit } from './evaluate-set.ts'
 import { evaluateSub } from './evaluate-sub.ts'
-import type { TopicEvent } from './event.ts'
 import type { Fact } from './fact.ts'
 import { foundGroup } from './found-group.ts'
 import { noteDone, wasDone } from './keyed.ts'
@@ -41,9 +40,9 @@ import { dismiss, moderate, nobody, topicFacts } from './moderate.ts'
 import type { EraseTraces } from './moderate.ts'
 import { answerSchedule, forgetScheduled } from './schedule.ts'
 import { withoutSpans } from './seq-ranges.ts'
-import { bringPeerBack, hasBlockedPeer, leaveBlocks } from './sub-p2p.ts'
+import { bringPeerBack, hasBlockedPeer, leaveBlocks, tellContact } from './sub-p2p.ts'
 import { TopicState } from './topic-state.ts'
-import { pres, tellGone } from './turn.ts'
+import { tellGone } from './turn.ts'
 import type { Turn } from './turn.ts'
 import {
   closeTopic,
@@ -377,15 +376,6 @@ function noteSuspended(s: TopicState, uid: UserId, isSuspended: boolean): void {
   if (suspended.includes(uid) === isSuspended) return
   s.description.suspended = isSuspended ? [...suspended, uid] : suspended.filter((it) => it !== uid)
   s.touchDescription()
-}
-
-/** The other side of a p2p hears that `uid` has another card. Their row keeps the time, for a node that misses this. */
-function tellContact(s: TopicState, uid: UserId, at: number): TopicEvent[] {
-  const contact = s.members.subscribed(otherUser(s.name, uid))
-  if (contact === undefined) return []
-  contact.updated = at
-  s.members.touch(contact)
-  return [pres('watchers', 'upd', { onlyUser: contact.uid, needs: J, evenAttached: true, at })]
 }
 
 /**

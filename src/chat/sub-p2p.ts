@@ -4,6 +4,7 @@ import { J, W, parseMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { Actor, SubCommand, UserCard } from './command.ts'
 import type { Env } from './entity.ts'
+import type { TopicEvent } from './event.ts'
 import type { Fact } from './fact.ts'
 import { leaveOut } from './leap.ts'
 import type { Member } from './member.ts'
@@ -12,7 +13,7 @@ import { draft, replies, unreadableRights } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 import { asPeer, newUserDefaults, offerTo } from './rights.ts'
 import type { TopicState } from './topic-state.ts'
-import { listed, setRights, tellModes } from './turn.ts'
+import { listed, pres, setRights, tellModes } from './turn.ts'
 import type { Turn } from './turn.ts'
 
 /** The rights of both users when a chat begins, or begins again. */
@@ -166,6 +167,15 @@ export function leaveBlocks(
   const member = members.get(uid)
   if (erased === true) members.keepOnly(() => false)
   else if (member !== undefined) members.keepRights(member, now)
+}
+
+/** The other side of a p2p hears that `uid` has another card. Their row keeps the time, for a node that misses this. */
+export function tellContact(s: TopicState, uid: UserId, at: number): TopicEvent[] {
+  const contact = s.members.subscribed(otherUser(s.name, uid))
+  if (contact === undefined) return []
+  contact.updated = at
+  s.members.touch(contact)
+  return [pres('watchers', 'upd', { onlyUser: contact.uid, needs: J, evenAttached: true, at })]
 }
 
 function openP2p({ s, env }: Turn, cards: readonly UserCard[]): void {
