@@ -278,6 +278,13 @@ export class Conversation implements Entity {
     return this.#state.rareIfAny?.scheduled.next ?? Infinity
   }
 
+  changedAt(): number {
+    const { head, description, members } = this.#state
+    let latest = Math.max(head.touched, head.cleared, description.updated)
+    for (const { updated, marked } of members.all()) latest = Math.max(latest, updated, marked)
+    return latest
+  }
+
   /** Adds what files must hear about messages that were added or removed. */
   #tellingFiles<T extends Outcome | EntityResult>(result: T): T {
     const attachments = this.#state.rareIfAny?.attachments

@@ -32,6 +32,8 @@ export interface Entity {
   sweepAt?(limits: ChatLimits): number
   /** When it has to send a message by itself, ms. Infinity: nothing waits. */
   dueAt?(): number
+  /** The latest time that its rows give for a change, ms. */
+  changedAt?(): number
 }
 
 export interface EntityResult {
@@ -44,7 +46,7 @@ export interface EntityResult {
 
 /** What a rule may know about the world around its entity. */
 export interface Env {
-  /** Wall clock in ms. Within one owner's term it goes back by more than 5 s or not at all. */
+  /** Wall clock in ms. Within one owner's term it goes back by more than 5 s or not at all. So it is from owner to owner, by `changedAt`. */
   readonly now: number
   /** It has leapt and may be wrong, so nothing is deleted for its age. */
   readonly isTimeInDoubt?: boolean

@@ -201,6 +201,11 @@ export class User implements Entity {
     return lastWrites([...removed, ...writes])
   }
 
+  changedAt(): number {
+    const { account } = this.#record
+    return account === null ? 0 : Math.max(account.updated, account.privateUpdated)
+  }
+
   weight(): number {
     return this.#record.weight
   }

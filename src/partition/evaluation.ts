@@ -158,6 +158,8 @@ export class RuleEnv implements Env {
   readonly limits: ChatLimits
   readonly #presence: OnlineUsers
   #name = ''
+  /** When the clock will have caught up with the times of earlier owners, ms. */
+  #caughtUpAt = 0
   now = 0
   writingTime = 0
   isTimeInDoubt = false
@@ -168,8 +170,21 @@ export class RuleEnv implements Env {
     this.#presence = presence
   }
 
+  /**
+   * An earlier owner may have changed the entity by a clock that is ahead. Rules and apps take the later time for the later
+   * change, so the time goes on from there, at half speed. One that is far ahead was wrong, and does not count.
+   */
+  opened(entity: Entity, clock: Clock): void {
+    const own = clock.now()
+    const aheadMs = (entity.changedAt?.() ?? 0) - own
+    if (aheadMs > 0 && aheadMs < maxStepBackMs)
+      this.#caughtUpAt = Math.max(this.#caughtUpAt, own + 2 * (aheadMs + 1))
+  }
+
   at(name: string, clock: Clock, isOutboxLong = false): this {
-    const now = clock.now()
+    const own = clock.now()
+    if (this.#caughtUpAt - own > 2 * maxStepBackMs) this.#caughtUpAt = 0 // the clock was corrected
+    const now = own < this.#caughtUpAt ? Math.floor((own + this.#caughtUpAt) / 2) : own
     this.isTimeInDoubt = clock.isInDoubt === true
     this.isOutboxLong = isOutboxLong
     this.#name = name

@@ -326,6 +326,7 @@ export class Partition {
       (entity) => {
         if (entity === null || !isWanted()) return // dropped meanwhile; its waiting tasks were called
         slot.entity = entity
+        this.#env.opened(entity, this.#clock)
         slot.cache.reweigh(slot)
         this.#meters.opened.add()
         this.#sweeper.noticed(slot.name, entity, this.#lastIndex)
@@ -378,9 +379,8 @@ export class Partition {
     this.#owned = false
     this.#cancelBegin?.()
     this.#sweeper.stop()
-    const open = this.#open
+    const [open, entities] = [this.#open, this.#entities]
     this.#open = null
-    const entities = this.#entities
     this.#entities = this.#newCache()
     this.#inbox = new Inbox()
     this.#outbox?.close()
