@@ -19,13 +19,13 @@ interface KnownMember {
  * and only what differs is passed on. So sessions get hardly more than they have missed.
  */
 export class KnownMembers {
-  /** When the first session came, ms. What was before, the sessions know from their lists. */
+  /** When the first session came, ms by the clock of the owner, who compares it. What was before, the sessions know from their lists. */
   readonly since: number
   /** At most `maxChangedMembers`. Of others all is told after each gap. */
   readonly #members = new Map<UserId, KnownMember>()
 
-  constructor(now: number) {
-    this.since = now
+  constructor(since: number) {
+    this.since = since
   }
 
   /** Takes note of what is passed on. */
@@ -76,12 +76,12 @@ export class KnownMembers {
 /** Null unless the topic is a chat or a group. `held`: what has waited for the first session while it entered. */
 export function knownMembersOf(
   topic: TopicName,
-  now: number,
+  since: number,
   held: readonly TopicEvent[],
 ): KnownMembers | null {
   const kind = kindOf(topic)
   if (kind !== 'p2p' && kind !== 'grp') return null
-  const members = new KnownMembers(now)
+  const members = new KnownMembers(since)
   for (const event of held) members.follow(event)
   return members
 }

@@ -204,6 +204,7 @@ export class Proxies {
     request: TopicRequest,
     attachment: Attachment,
     [, , seq, asChan, term, , isChannel = false, clear]: Attached,
+    ts: number,
   ): void {
     attachment.asked--
     const proxy = this.#proxies.get(request.topic)
@@ -216,9 +217,8 @@ export class Proxies {
     attachment.isInChannel = isChannel
     if (!attachment.live) attachment.clear = clear ?? null
     attachment.resumes = request.cursor !== undefined
-    proxy.enter(attachment, seq, request.cursor)
-    // The owner that let the session in has lost the topic, or has meanwhile had a report of this
-    // node's sessions that lacks this one.
+    proxy.enter(attachment, seq, request.cursor, ts)
+    // The owner that let the session in has lost the topic, or has meanwhile had a report that lacks this session.
     const isLate = attachment.announcements !== proxy.announcements
     sometimes(isLate, 'topic: a session was let in while its owner was told who listens')
     if (isLate || term < this.#calls.termOf(proxy.partition)) this.#reports.repeat(proxy)

@@ -117,9 +117,9 @@ export class ProxyTopic {
 
   /**
    * The owner has let the session in. `seq`: the last message before that. `resume`: the last
-   * message that the client has; the session gets those between at its own pace.
+   * message that the client has; the session gets those between at its own pace. `ts`: when, by the owner's clock.
    */
-  enter(attachment: Attachment, seq: number, resume = seq): void {
+  enter(attachment: Attachment, seq: number, resume = seq, ts = 0): void {
     if (attachment.live) {
       this.#fanOut.pauseOrGoOn([attachment])
       if (attachment.rewinds(resume, seq)) this.behind(attachment, null)
@@ -128,7 +128,7 @@ export class ProxyTopic {
     const cursor = (this.#cursor ??= seq)
     attachment.past = this.#backlog?.filter(takesOut) ?? []
     const held = attachment.enter(Math.min(resume, seq))
-    this.members ??= knownMembersOf(this.name, this.#deps.now(), held)
+    this.members ??= knownMembersOf(this.name, ts, held)
     this.#fanOut.pauseOrGoOn([attachment])
     if (attachment.since < seq || deletesMissed(held, seq)) this.behind(attachment, null)
     for (const event of attachment.amongNotices(held)) {

@@ -286,7 +286,7 @@ export class Requests {
     const rest = this.#answering.writeNow(from, to, ts, parts)
     const tellNews = this.#holdNews(from, request, rest)
     if (attach === null) this.#notEntered(from, request, place)
-    else if (typeof place === 'object') this.#proxies.entered(from, request, place, attach)
+    else if (typeof place === 'object') this.#proxies.entered(from, request, place, attach, ts)
     if (detach) this.#proxies.expelled(from.sid, request.topic)
     if (rest.length === 0) return done()
     // Later requests need not wait for the lists of a `{sub}`, unless too many answers are open.
