@@ -39,10 +39,13 @@ export class Beginnings {
     const index = this.#index
     const isNew = index !== null && !index.lasts.has(topic)
     const since = isNew ? Math.min(index.since, this.#loggedInAt) : this.#loggedInAt
-    const before = Math.max(since, row.joined ?? 0)
-    if (row.touched < before) return { cursor: upTo, old: null }
     const indexed = isNew ? 0 : (index?.lasts.get(topic) ?? notYet)
-    const cursor = Math.min(upTo, row.missedAfter ?? upTo, Math.max(indexed, row.seq - maxOfChat))
+    // The time of the login is by another clock, so it counts only where the index has not said what is new.
+    const isIndexed = !isNew && indexed !== notYet
+    const before = Math.max(isIndexed ? 0 : since, row.joined ?? 0)
+    if (row.touched < before) return { cursor: upTo, old: null }
+    const marked = isIndexed ? upTo : (row.missedAfter ?? upTo)
+    const cursor = Math.min(upTo, marked, Math.max(indexed, row.seq - maxOfChat))
     return { cursor, old: { upTo, before } }
   }
 }
