@@ -13,6 +13,7 @@ export interface TopicConformance {
   readonly nodes: number
   readonly owner: number
   readonly longAnswerBytes?: number
+  readonly aheadMs?: readonly number[]
   /** Node of the i-th client. */
   place(i: number): number
 }
@@ -30,7 +31,8 @@ export class Scene {
 
   /** n users, each with a session; the first has made the group, all are attached to it. */
   static async make(it: TopicConformance, count: number): Promise<Scene> {
-    const world = new World(it.nodes, undefined, undefined, undefined, it.longAnswerBytes)
+    const { nodes, longAnswerBytes, aheadMs } = it
+    const world = new World(nodes, undefined, undefined, undefined, longAnswerBytes, aheadMs)
     await world.start(it.owner)
     const clients: Client[] = []
     for (let i = 0; i < count; i++) {

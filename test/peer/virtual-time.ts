@@ -18,6 +18,11 @@ export class VirtualTime implements Clock, Timers {
     return this.#now
   }
 
+  /** The clock of a node whose wall clock is so far ahead. */
+  ahead(ms: number): Clock {
+    return ms === 0 ? this : { now: () => this.now() + ms, monotonic: () => this.monotonic() }
+  }
+
   after(ms: number, task: () => void): () => void {
     const entry = { at: this.#now + ms, task }
     this.#queue.push(entry)

@@ -83,7 +83,7 @@ export class VirtualEdge {
     this.deps = {
       topics: node.hub,
       options: defaultSessionOptions,
-      clock: time,
+      clock: node.clock,
       timers: time,
       logger: silentLogger,
       metrics,
@@ -93,7 +93,7 @@ export class VirtualEdge {
       tokens: new TokenMint(() => [Buffer.alloc(32)]),
       passwords: new PasswordQueue({
         cost: testCost,
-        clock: time,
+        clock: node.clock,
         timers: time,
         debts: node.hub.debts,
         refused: metrics.passwordsRefused,

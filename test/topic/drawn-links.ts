@@ -31,11 +31,16 @@ const quietMs = 5_000
 
 /**
  * Plays a story in rounds. Between its moves links are held and broken, and owners change. Returns what went wrong, and the
- * moves of that round. Nothing when all is well.
+ * moves of that round. Nothing when all is well. `isSkewed`: the clocks of the nodes differ.
  */
-export async function playDrawn(tell: Tell, seed: number): Promise<readonly string[]> {
+export async function playDrawn(
+  tell: Tell,
+  seed: number,
+  isSkewed = false,
+): Promise<readonly string[]> {
   const dice = new Dice(seed)
-  const scene = await Scene.make({ nodes: 3, owner: 1, place: () => 1 }, 3)
+  const aheadMs = isSkewed ? skews(new Dice(-seed)) : []
+  const scene = await Scene.make({ nodes: 3, owner: 1, place: () => 1, aheadMs }, 3)
   const { world } = scene
   const late = new LateLinks(world)
   const story = await tell(scene, dice)
@@ -61,6 +66,13 @@ export async function playDrawn(tell: Tell, seed: number): Promise<readonly stri
     if (wrongs.length > 0) return [...wrongs, `round ${round}: ${steps.join(', ')}`]
   }
   return []
+}
+
+/** One node is ahead of the second by as much as the third is behind: 2 s at most (docs/internals/peer.md). */
+function skews(dice: Dice): number[] {
+  const ms = dice.pick([-2_000, -2_000, -300, 300, 2_000, 2_000])
+  const first = dice.below(nodes.length)
+  return nodes.map((node) => (((node + first) % 3) - 1) * ms)
 }
 
 function troubles(world: World, late: LateLinks, { entities }: Story, dice: Dice): Move[] {

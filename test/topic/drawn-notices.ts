@@ -13,6 +13,7 @@ import { Owed } from '../../src/session/owed.ts'
 import type { Session } from '../../src/session/session.ts'
 import { group } from '../conformance/topic.ts'
 import type { Dice } from './chaos-time.ts'
+import { skewOf } from './drawn-clocks.ts'
 import { pass, truthOf } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
 import { Outside } from './drawn-outside.ts'
@@ -44,6 +45,7 @@ class Notices implements Story {
   readonly #uids: readonly UserId[]
   readonly #talk: Talk
   readonly #outside: Outside
+  readonly #underWay = new Set<Stay>()
   readonly #stays: Stay[] = []
   /** The highest seq of which each phone and user has heard. */
   readonly #heard = new Map<string, number>()
@@ -127,26 +129,29 @@ class Notices implements Story {
 
   #logIn(phone: string, uid: UserId, serial: number, node: number): void {
     const { time } = this.#world
-    const { hub } = this.#world.node(node)
+    const { hub, clock } = this.#world.node(node)
     const earlier = this.#stays.filter((stay) => stay.phone === phone)
     for (const stay of earlier) stay.isInDoubt = true
+    // If clocks differ, one that is still under way may win (docs/internals/push.md).
+    const rivals = skewOf(this.#world) > 0 ? earlier.filter((it) => this.#underWay.has(it)) : []
     const order = async (entity: string, request: EntityRequest, until?: number) => {
       const answer = await hub.order(entity, request, until)
       if (request.kind === 'device-add' && answer === true) {
         stay.registeredAt = this.#now
-        this.#end(earlier.filter((it) => it.uid !== uid))
+        this.#end(earlier.filter((it) => it.uid !== uid && !rivals.includes(it)))
       }
       return answer
     }
     const metrics = { owed: noMetrics.gauge('', ''), givenUp: noMetrics.counter('', '') }
-    const system = { clock: time, timers: time, logger: silentLogger, metrics }
+    const system = { clock, timers: time, logger: silentLogger, metrics }
     const deps = { ...system, topics: { order }, options: { takesDevices: true } }
     const facts = { uid, serial, device: phone, lang: 'en', platform: 'ios', sid: '' }
     const session = { ...facts, deps: { ...deps, owed: new Owed(metrics) } } as unknown as Session
     const times = { registeredAt: Infinity, endedAt: Infinity }
-    const stay: Stay = { phone, uid, serial, session, ...times, isInDoubt: false }
+    const stay: Stay = { phone, uid, serial, session, ...times, isInDoubt: rivals.length > 0 }
     this.#stays.push(stay)
-    void tellDevice(session)
+    this.#underWay.add(stay)
+    void tellDevice(session)?.then(() => this.#underWay.delete(stay))
   }
 
   #logOut(phone: string): void {

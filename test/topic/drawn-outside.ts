@@ -102,7 +102,12 @@ export class Outside {
     const error = (facts: object, says: string) =>
       void this.#errors.push(`${says}: ${JSON.stringify(facts)}`)
     const logger = { ...silentLogger, error, child: () => logger }
-    const system = { clock: world.time, timers: world.time, logger, metrics: noMetrics }
+    const system = {
+      clock: world.node(index).clock,
+      timers: world.time,
+      logger,
+      metrics: noMetrics,
+    }
     const node = { ...system, random: this.#dice, keys: { pushKey: Buffer.alloc(32, 1) } }
     const config = { options: { ...options, ...times } }
     const deps = { config, node, hub, owner, overhearers, partitions: world.partitions }

@@ -90,6 +90,7 @@ export class KimLine {
   readonly texts = new Map<bigint, string>()
   /** The last message that the device had acknowledged before. */
   readonly cursor: bigint
+  readonly cameAt: number
   /** When its index ended. Null: not yet. */
   readyAt: number | null = null
   isReplaced = false
@@ -99,6 +100,7 @@ export class KimLine {
 
   constructor(gate: Gate, cursor: bigint) {
     this.cursor = cursor
+    this.cameAt = gate.now
     this.#gate = gate
     this.#client = gate.connect(gate.kim, (bytes) => this.#read(bytes))
   }

@@ -7,6 +7,7 @@ import { messageIdOf } from '../../src/kim/message-id.ts'
 import { statuses } from '../../src/kim/packets.ts'
 import { group } from '../conformance/topic.ts'
 import type { Dice } from './chaos-time.ts'
+import { skewOf, TrueTimes } from './drawn-clocks.ts'
 import { App, pass, truthOf } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
 import { Gate, GoimLine, KimLine } from './drawn-phones.ts'
@@ -17,6 +18,7 @@ interface Stored {
   readonly topic: TopicName
   readonly seq: number
   readonly from: string
+  /** When it committed, by the clock of the world. */
   readonly ts: number
   readonly id: bigint
   readonly text: string
@@ -49,6 +51,7 @@ class Protocols implements Story {
   readonly #apps: readonly Reader[]
   /** Of the second user. */
   readonly #goims: GoimLine[] = []
+  readonly #times: TrueTimes
   readonly #hasGoim: boolean
   readonly #groups = [group]
   readonly #stored: Stored[] = []
@@ -62,10 +65,11 @@ class Protocols implements Story {
   #roundAt = 0
   #count = 0
 
-  constructor(world: World, dice: Dice, uids: readonly UserId[]) {
+  constructor(world: World, dice: Dice, uids: readonly UserId[], times: TrueTimes) {
     this.#world = world
     this.#dice = dice
     this.#uids = uids
+    this.#times = times
     this.#gates = world.nodes.map(({ index }) => new Gate(world, index))
     this.#phones = [0, 1, 1].slice(0, 2 + dice.below(2)).map((user, at) => {
       return { name: `phone${at}`, uid: uids[user]!, lines: [], cursor: 0n }
@@ -255,8 +259,9 @@ class Protocols implements Story {
         for (const { seq, from, content: text, ...data } of reader.got.flatMap(
           (it) => it.data ?? [],
         )) {
-          const ts = Date.parse(data.ts)
-          this.#stored.push({ topic, seq, from, ts, text, id: messageIdOf(topic, seq, ts) })
+          const id = messageIdOf(topic, seq, Date.parse(data.ts))
+          const ts = this.#times.ofMessage(topic, seq)
+          this.#stored.push({ topic, seq, from, ts, text, id })
         }
         break
       }
@@ -287,14 +292,16 @@ class Protocols implements Story {
   #wrongTexts({ name, uid, lines }: Phone): string[] {
     const line = lines.at(-1)
     if (line?.isOpen && line.readyAt === null) return [`${name} waits for its index`]
-    return lines.flatMap(({ shown, texts, cursor }, count) =>
+    return lines.flatMap(({ shown, texts, cursor, cameAt }, count) =>
       shown.flatMap((id, at) => {
         const message = this.#stored.find((it) => it.id === id)
         if (message === undefined || message.from === uid) return [`${name} shows ${id}`]
         const { text, topic } = message
         if (shown.indexOf(id) < at) return [`${name} shows ${text} twice`]
         const isOld = id <= cursor && lines.slice(0, count).some((it) => it.shown.includes(id))
-        if (isOld) return [`${name} shows ${text} again`]
+        // docs/kim.md, "One cursor for all chats".
+        const seemsNew = cameAt < message.ts + skewOf(this.#world)
+        if (isOld && !seemsNew) return [`${name} shows ${text} again`]
         // Who has left gets an empty text.
         const got = texts.get(id) ?? text
         return got === text || (got === '' && (kindOf(topic) === 'grp' || uid === this.#uids[1]))
@@ -330,7 +337,8 @@ class Protocols implements Story {
       all.findLast((it) => it.from === uid)?.seq ?? 0,
     )
     if (row.read > claimed) wrongs.push(`${who} has read ${row.read}`)
-    const isOwed = ({ from, ts }: Stored) => from !== uid && ts > row.joined!
+    const joined = this.#times.ofJoining(topic, uid)
+    const isOwed = ({ from, ts }: Stored) => from !== uid && ts > joined
     for (const message of all.filter(isOwed)) {
       const { seq, id, ts, text } = message
       const isMarked = seq <= row.recv
@@ -362,6 +370,10 @@ class Protocols implements Story {
  */
 export const protocols: Tell = async ({ world, uids, clients }, dice) => {
   for (const client of clients) client.gone()
+  const times = new TrueTimes(world)
+  const rows = uids.map((uid) => world.node(1).hub.ask(group, { kind: 'row', uid }))
   await pass(world, 0)
-  return new Protocols(world, dice, uids).begin()
+  for (const [at, uid] of uids.entries())
+    times.knows(group, uid, ((await rows[at]) as MeRow).joined!)
+  return new Protocols(world, dice, uids, times).begin()
 }

@@ -14,7 +14,7 @@ import { orders } from './drawn-orders.ts'
 import { presence } from './drawn-presence.ts'
 import { protocols } from './drawn-protocols.ts'
 
-/** `CHAOS_SEEDS=a-b` plays other seeds. */
+/** `CHAOS_SEEDS=a-b` plays other seeds. With even ones the clocks of the nodes differ. */
 const [first = 1, last = 4] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
 
 test.for(
@@ -36,7 +36,7 @@ test.for(
   }),
 )('in any order of links all ends well: %s', { timeout: 600_000 }, async ([, story]) => {
   for (let seed = first; seed <= last; seed++)
-    expect(await playDrawn(story, seed), `seed ${seed}`).toEqual([])
+    expect(await playDrawn(story, seed, seed % 2 === 0), `seed ${seed}`).toEqual([])
 })
 
 test.for([

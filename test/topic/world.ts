@@ -9,6 +9,7 @@ import type { UserId } from '../../src/ids/user-id.ts'
 import type { DeliveryOptions } from '../../src/partition/deliveries.ts'
 import { Partition } from '../../src/partition/partition.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
+import type { Clock } from '../../src/ports.ts'
 import type { Entry } from '../../src/raft/entry.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
 import type { Hub } from '../../src/edge/hub.ts'
@@ -49,20 +50,21 @@ export class World {
   readonly partitions: number
   readonly #joining = new JoiningLinks()
 
-  /** `startMs`: what the clock shows at first. A world beside parts that have the real clock must begin now. */
+  /** `startMs`: what the clock shows at first. A world beside parts that have the real clock must begin now. `aheadMs`: of each node's. */
   constructor(
     count: number,
     leaseMs = 10_000,
     partitionCount = partitions,
     startMs = 1_800_000_000_000,
     longAnswerBytes = Infinity,
+    aheadMs: readonly number[] = [],
   ) {
     this.longAnswerBytes = longAnswerBytes
     this.time = new VirtualTime(startMs)
     this.leaseMs = leaseMs
     this.partitions = partitionCount
     this.groups = Array.from({ length: partitionCount + 1 }, (_, id) => new WorldGroup(id, this))
-    this.nodes = Array.from({ length: count }, (_, i) => new WorldNode(i + 1, this))
+    this.nodes = Array.from({ length: count }, (_, i) => new WorldNode(i + 1, this, aheadMs[i]))
   }
 
   async start(owner: NodeIndex): Promise<this> {
@@ -164,6 +166,7 @@ export class WorldGroup {
 
 export class WorldNode {
   readonly index: NodeIndex
+  readonly clock: Clock
   readonly topics: TopicLayer
   readonly hub: Hub
   readonly owner: TopicOwner
@@ -173,10 +176,11 @@ export class WorldNode {
   /** Counts from the next election on. */
   readonly outside: { deliveries: DeliveryOptions | null } = { deliveries: null }
 
-  constructor(index: NodeIndex, world: World) {
+  constructor(index: NodeIndex, world: World, aheadMs = 0) {
     const { outside } = this
     this.index = index
     const { time, partitions } = world
+    this.clock = time.ahead(aheadMs)
     this.topics = new TopicLayer({
       self: index,
       bootId: ++world.starts,
@@ -185,7 +189,7 @@ export class WorldNode {
       nodes: () => world.nodes.filter((n) => n.index !== index && n.up).map((n) => n.index),
       waitingBytes: (to) => world.waiting.get(`${index} ${to}`) ?? 0,
       mayGrow: () => !world.isFull,
-      clock: time,
+      clock: this.clock,
       timers: time,
       logger: silentLogger,
       metrics: noMetrics,
@@ -208,7 +212,7 @@ export class WorldNode {
         applied: 0,
         partitions,
         timers: time,
-        clock: time,
+        clock: this.clock,
         logger: silentLogger,
         metrics: noMetrics,
         memory: ampleMemory(time, time),
@@ -381,7 +385,7 @@ export async function account(
     account: {
       uid,
       level,
-      at: world.time.now(),
+      at: world.node(node).clock.now(),
       login,
       public: { fn: login, ...card },
       defacs: newUserDefaults,
