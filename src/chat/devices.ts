@@ -170,3 +170,21 @@ export class Devices {
     return true
   }
 }
+
+/** What an account in good standing answers. `serial`: that of its valid logins. */
+export function answerDevices(
+  devices: Devices,
+  serial: number,
+  ask: Extract<NoticeRequest, { kind: 'device-add' | 'device-remove' | 'notice' }>,
+  now: number,
+): NoticeTargets | boolean | 'taken' | 'later' | null {
+  if (ask.kind === 'notice') return devices.notice(ask.topic, ask.seen)
+  if (ask.kind === 'device-remove') {
+    const { id, at, upTo, auth } = ask
+    if (auth !== undefined && devices.hasOtherKey(id, auth)) return 'taken'
+    return devices.remove(id, Math.min(now, ask.now ?? now), at, upTo)
+  }
+  if ((ask.serial ?? serial) < serial) return null
+  devices.add(ask.device)
+  return true
+}

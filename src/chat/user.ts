@@ -6,13 +6,13 @@ import { P, parseMode, selfTopicMode } from './access-mode.ts'
 import { isRequestOf } from './entity-requests.ts'
 import { accountFacts, administer } from './administer.ts'
 import { aliasOrEnd } from './aliases.ts'
-import type { EntityRequest, EntityResponse, FoundRow, MeRow } from './ask.ts'
+import type { EntityRequest, FoundRow, MeRow } from './ask.ts'
 import { namedAt } from './attachments.ts'
 import { bringBackAccount, lastWrites } from './bring-back.ts'
 import { pickColumns, shownColumns } from './columns.ts'
 import { isOffered } from './verbs.ts'
 import type { Actor, Command, DelCommand, SubCommand, UserCard } from './command.ts'
-import { deviceName } from './devices.ts'
+import { answerDevices, deviceName } from './devices.ts'
 import type { Entity, Env, Row, EntityResult } from './entity.ts'
 import type { TopicEvent } from './event.ts'
 import type { Fact, NewAccount } from './fact.ts'
@@ -148,9 +148,8 @@ export class User implements Entity {
       case 'device-add':
       case 'device-remove':
       case 'notice':
-        return respond(
-          account?.state === 'ok' ? answerDevices(this.#record, account, ask, env.now) : null,
-        )
+        if (account?.state !== 'ok') return respond(null)
+        return respond(answerDevices(this.#record.devices, account.serial, ask, env.now))
       case 'serial':
         return respond(account === null ? null : account.state === 'ok' ? account.serial : 0)
       case 'account-create':
@@ -325,23 +324,6 @@ export class User implements Entity {
     )
     return events
   }
-}
-
-function answerDevices(
-  { devices }: UserRecord,
-  { serial }: Account,
-  ask: Extract<EntityRequest, { kind: 'device-add' | 'device-remove' | 'notice' }>,
-  now: number,
-): EntityResponse {
-  if (ask.kind === 'notice') return devices.notice(ask.topic, ask.seen)
-  if (ask.kind === 'device-remove') {
-    const { id, at, upTo, auth } = ask
-    if (auth !== undefined && devices.hasOtherKey(id, auth)) return 'taken'
-    return devices.remove(id, Math.min(now, ask.now ?? now), at, upTo)
-  }
-  if ((ask.serial ?? serial) < serial) return null
-  devices.add(ask.device)
-  return true
 }
 
 /** The user has another login name. The old one is free for others. */
