@@ -53,11 +53,11 @@ export class Annals {
 
   /** A message may stay a 32nd of its time too long. */
   mustBeGone(seq: number): boolean {
-    return this.#isDeleted(seq) || this.#isOver(seq, 33 / 32)
+    return this.#isDeleted(seq) || this.#isOver(seq, 33 / 32, this.#world.time.now())
   }
 
   mayBeGone(seq: number): boolean {
-    return this.#isDeleted(seq) || this.#over.has(this.#firstOf(seq)) || this.#isOver(seq, 1)
+    return this.#isDeleted(seq) || this.#over.has(this.#firstOf(seq)) || this.#mayBeOver(seq)
   }
 
   reactionsTo(seq: number, uids: readonly UserId[]): string[] {
@@ -78,11 +78,16 @@ export class Annals {
     return this.#edited(seq) === 0 ? seq : this.#firstOf(this.#edited(seq))
   }
 
-  #isOver(seq: number, share: number): boolean {
+  /** Any node may be the owner, also the one whose clock is ahead. */
+  #mayBeOver(seq: number): boolean {
+    return this.#isOver(seq, 1, Math.max(...this.#world.nodes.map(({ clock }) => clock.now())))
+  }
+
+  #isOver(seq: number, share: number, now: number): boolean {
     const first = this.#firstOf(seq)
     if (this.keeping === undefined || first < this.keeping.from) return false
     const written = Math.max(this.keeping.since, this.messages.get(first)!.ts)
-    return written + share * this.keeping.keepS * 1_000 <= this.#world.time.now()
+    return written + share * this.keeping.keepS * 1_000 <= now
   }
 
   #row(table: number, key: Uint8Array, value: Uint8Array | null): void {
@@ -93,7 +98,7 @@ export class Annals {
       this.messages.set(seq, decodeMessage(value))
     }
     if (table !== tables.self || key[0] !== selfKeys.times[0] || value === null) return
-    for (const seq of this.messages.keys()) if (this.#isOver(seq, 1)) this.#over.add(seq)
+    for (const seq of this.messages.keys()) if (this.#mayBeOver(seq)) this.#over.add(seq)
     this.keeping = (fromJsonRow(value) as { choice?: Keeping }).choice
   }
 
