@@ -15,6 +15,9 @@ export const tooManyAttached = notNow(
   'your sessions are attached to more topics than this node has memory for; {leave} some or close sessions, or ask its operator for a larger heap',
 )
 
+/** So many attachments of each session do not count: `me` and a room. All visitors of a page may share one user. */
+export const ownTopics = 2
+
 interface Attaching {
   readonly topics: Set<TopicName>
   /** Null: root. */
@@ -62,7 +65,7 @@ export class AttachedTopics {
       payer: isRoot(from) ? null : from.uid,
     }
     if (session.topics.has(topic)) return true
-    if (session.payer !== null) {
+    if (session.payer !== null && session.topics.size >= ownTopics) {
       if (kindOf(topic) !== 'me' && !this.#admits(session.payer)) return false
       this.#count(session.payer, 1)
     }
@@ -74,7 +77,7 @@ export class AttachedTopics {
   delete(sid: SessionId, topic: TopicName): void {
     const session = this.#sessions.get(sid)
     if (session?.topics.delete(topic) !== true) return
-    if (session.payer !== null) this.#count(session.payer, -1)
+    if (session.payer !== null && session.topics.size >= ownTopics) this.#count(session.payer, -1)
     if (session.topics.size === 0) this.#sessions.delete(sid)
   }
 
