@@ -209,6 +209,8 @@ export class Restorations {
       const ask = { kind: 'alias-or-end', tag, restores: true } as const
       const last = await orderFrom(this.#topics, holder, ask)
       if (!last.ok) return last
+      // Another restore was first. A claim beyond the holder's epoch would never be freed.
+      if (last.value === 'live') return refusalOf('is-there', holder)
       const epoch = Math.max(saved, (last.value as Partial<LastEpoch> | null)?.lastEpoch ?? 0) + 1
       const claim = { kind: 'name-claim', holder, epoch, restores: true } as const
       const answer = await orderFrom(this.#topics, `nam:${tag}`, claim)

@@ -20,14 +20,14 @@ export type ClaimRequest =
     }
   /**
    * User or group, also a deleted one: does it carry this alias? If not, its epoch ends. → true | number (its claims
-   * before this epoch are void) | null (an owner up to 0.3.8). With `restores` it only tells its epoch. → {@link LastEpoch}; owners up
-   * to 0.3.28 ignore that.
+   * before this epoch are void) | null (an owner up to 0.3.8). With `restores` it only tells its epoch. → {@link LastEpoch} | 'live' (it
+   * is there); owners up to 0.3.28 ignore that.
    */
   | { readonly kind: 'alias-or-end'; readonly tag: string; readonly restores?: true }
   /** Unique name: → its holder | null */
   | { readonly kind: 'name-find' }
 
-/** Of a user or group, also a deleted one. No `name-free` that it has sent names a higher one. */
+/** Of a user or group that is not there. No `name-free` that it has sent names a higher one. */
 export interface LastEpoch {
   readonly lastEpoch: number
 }

@@ -134,7 +134,7 @@ export class Conversation implements Entity {
         return respond(foundGroup(this.#state, ask))
       case 'alias-or-end': {
         const s = this.#state
-        if (ask.restores) return respond({ lastEpoch: s.description.epoch ?? 0 })
+        if (ask.restores) return respond(s.live ? 'live' : { lastEpoch: s.description.epoch ?? 0 })
         const row = s.head.state === 'gone' ? null : s.description
         return respond(aliasOrEnd(ask.tag, row, () => s.touchDescription()))
       }

@@ -111,8 +111,8 @@ export class User implements Entity {
       case 'found-row':
         return respond(this.#foundRow(ask))
       case 'alias-or-end': {
-        if (ask.restores) return respond({ lastEpoch: account?.epoch ?? 0 })
         const row = account?.state === 'del' ? null : account
+        if (ask.restores) return respond(row === null ? { lastEpoch: account?.epoch ?? 0 } : 'live')
         return respond(aliasOrEnd(ask.tag, row, () => this.#record.touchAccount()))
       }
       case 'set-state':

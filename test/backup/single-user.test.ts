@@ -229,3 +229,29 @@ test('a restore says so if an author is erased while it runs', async () => {
   }
   expect(await backup.topic(team)).toMatchObject({ erasedMeanwhile: [ben] })
 })
+
+test.for([team, anna])('a restore of %s that comes second leaves no claim', async (holder) => {
+  const w = benHasLeft()
+  const [tags, name] = [['alias:lunch'], 'nam:alias:lunch']
+  w.ask(name, { kind: 'name-claim', holder, epoch: 0 })
+  const set = { kind: 'set', tags, claimed: { tags, epoch: 0 } } as const
+  w.run(anna, holder as TopicName, set, { attached: true })
+  const rows = rowsOf(w, holder).filter(({ table }) => table < tables.messages)
+  const remove = () => w.ask(holder, { kind: holder === team ? 'close-topic' : 'close', admin })
+  const restore = (before?: () => Promise<unknown>) => {
+    const node = new Restorations({
+      async order(to, request) {
+        if (request.kind === 'alias-or-end') await before?.()
+        return w.ask(to, request)
+      },
+    })
+    return holder === team
+      ? node.topic(team, rows, 0, admin)
+      : node.account(anna, rows, undefined, admin)
+  }
+  remove()
+  expect(await restore(() => restore())).toMatchObject({ error: 'is-there' })
+  expect(w.ask(name, { kind: 'name-find' })).toBe(holder)
+  remove()
+  expect(w.ask(name, { kind: 'name-find' })).toBeNull()
+})
