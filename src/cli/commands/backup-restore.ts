@@ -213,6 +213,8 @@ function restoreUser(
       if (code === 'is-there')
         say('to finish a restore of this user that was broken off, add --resume')
       if (code === 'no-such-user') say('the account is not back, so leave out --resume')
+      if (code === 'queue-full' && !isResumed)
+        say('a topic may not have heard of the deletion yet; flotilla doctor tells what is stuck')
       throw error
     }),
   )
