@@ -44,6 +44,7 @@ const versions = [
   '0.3.26',
   '0.3.27',
   '0.3.28',
+  '0.3.29',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
