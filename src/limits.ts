@@ -73,8 +73,17 @@ export class MemoryShare {
     return this.#bytes
   }
 
+  get freeBytes(): number {
+    return this.maxBytes - this.#bytes
+  }
+
   get isFull(): boolean {
     return this.#bytes >= this.maxBytes
+  }
+
+  /** Each may have as much as stays free. True: one may take `more` bytes, and so have `inAll`. */
+  allows(more: number, inAll: number): boolean {
+    return inAll <= this.freeBytes - more
   }
 
   add(bytes: number): void {

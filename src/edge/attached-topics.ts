@@ -84,7 +84,7 @@ export class AttachedTopics {
   /** A user may have as much as stays free. */
   #admits(uid: UserId): boolean {
     const bytes = this.#bytesOf(uid, 1)
-    if (bytes === 0 || bytes <= this.#memory.maxBytes - this.#memory.bytes - watchBytes) return true
+    if (bytes === 0 || this.#memory.allows(watchBytes, bytes)) return true
     this.#refused.add()
     if (this.#lines.isDue('refused')) {
       const attached = this.#counts.get(uid)

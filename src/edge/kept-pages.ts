@@ -35,7 +35,7 @@ export class KeptPages {
 
   /** Null: there is no room. Otherwise call the result once, to give the bytes back. */
   keep(payer: string, bytes: number): (() => void) | null {
-    if (!this.#shares.admits(payer, this.#memory.maxBytes - this.#memory.bytes)) return null
+    if (!this.#shares.admits(payer, this.#memory.freeBytes)) return null
     this.#shares.take(payer, bytes)
     this.#memory.add(bytes)
     return () => {

@@ -53,7 +53,7 @@ export class WatchCosts {
     const bytes = (topics - uncountedTopics) * watchBytes
     const more = bytes - (this.#taken.get(uid) ?? 0)
     if (more <= 0) return true
-    if (bytes > this.#memory.maxBytes - this.#memory.bytes - more) {
+    if (!this.#memory.allows(more, bytes)) {
       this.#refused.add()
       if (this.#lines.isDue('refused'))
         this.#logger.warn({ uid, topics }, 'the heap has no room for the topics of a user')

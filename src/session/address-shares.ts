@@ -24,7 +24,7 @@ export class RequestMemory {
 
   /** True if this address must wait until some of its requests are answered. */
   isFullFor(address: string): boolean {
-    return !this.#shares.admits(address, this.#memory.maxBytes - this.#memory.bytes)
+    return !this.#shares.admits(address, this.#memory.freeBytes)
   }
 }
 
