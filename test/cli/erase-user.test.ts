@@ -7,6 +7,7 @@ import { decodeMessage } from '../../src/chat/message-row.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { maxGoneTopics } from '../../src/chat/user-record.ts'
+import { AdminRefused } from '../../src/cli/cluster/admin-client.ts'
 import { eraseCommand } from '../../src/cli/commands/erase-user.ts'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
@@ -59,7 +60,10 @@ async function answer(method: string, path: string[], more: any = {}): Promise<u
     return { found, next: at + 1 < groups.length ? String(at + 1) : null }
   }
   if (part === 'traces') return node.deleteTraces(name, seqs, Number.MAX_SAFE_INTEGER, admin)
-  if (what === 'topics' && part === undefined) return w.ask(name, { kind: 'topic' })
+  if (what === 'topics' && part === undefined) {
+    if (name === unreadable) throw new AdminRefused('internal', 'it cannot be read')
+    return w.ask(name, { kind: 'topic' }) ?? Promise.reject(new AdminRefused('no-such-topic', name))
+  }
   if (what === 'topics') read.add(name)
   const page = { since: Number(query.since), from: query.from }
   const calls: Record<string, () => Promise<unknown>> = {
@@ -247,4 +251,34 @@ test('what a restore brings back while the command runs is erased, too', async (
   }
   await erase()
   expect(authorsIn(team)).toEqual([anna])
+})
+
+test('a group that comes back damaged while the command runs is named', async () => {
+  carriedOut = (request) => {
+    if (request === 'DELETE users') unreadable = team
+  }
+  await expect(erase()).rejects.toThrow(`${ben} is erased, but ${team} cannot be read`)
+})
+
+test('a group in which only the second reading finds messages counts among the topics', async () => {
+  w.run(ben, other, { kind: 'sub' })
+  w.run(ben, other, pub('a word of Ben'))
+  const saved = [...w.rows.get(other)!.values()]
+  const messages = saved.filter(({ table }) => table === tables.messages)
+  const rows = saved.filter(({ table }) => table < tables.messages)
+  gaps['was restored']()
+  w.ask(other, { kind: 'close-topic', admin })
+  groups = [team]
+  const ask = w.ask.bind(w)
+  w.ask = (name, request) => {
+    if (request.kind === 'close') {
+      ask(other, { kind: 'restore-messages', rows: messages })
+      ask(other, { kind: 'restore-topic', rows, claimed: [], admin })
+      groups.push(other)
+    }
+    return ask(name, request)
+  }
+  await erase()
+  const output = vi.spyOn(process.stderr, 'write').mock.calls.join('')
+  expect(output).toContain('2 messages in 2 topics')
 })

@@ -41,8 +41,8 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     const line = new ProgressLine()
     const account = await silenced(who, where)
     const { uid } = account
-    const written = await removeAllWritten(account, where, line)
-    const { topics, unreadable } = written
+    const tally = { messages: 0, topics: new Set([...account.topics, ...account.leftTopics]) }
+    const unreadable = await removeAllWritten(account, where, line, tally)
     const { backups = null }: NodeStatus = await askPeople(where, (it) => it.status())
     // Whoever repeats this command finds the account erased, and the cluster would say that there is none.
     const changed =
@@ -51,9 +51,8 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     const filesLeft = 'is erased, but files of theirs may be left'
     const { files, left } = await withCure(uid, filesLeft, deleteUploads(uid, where, line))
     const restoredLeft = 'is erased, but a restore may have brought messages of theirs back'
-    const restored = await withCure(uid, restoredLeft, removeRestored(account, where))
-    const messages = written.messages + restored.messages
-    unreadable.push(...restored.unreadable)
+    const again = removeAllWritten(account, where, line, tally, mayBeRestored)
+    unreadable.push(...(await withCure(uid, restoredLeft, again)))
     const tracesLeft = 'is erased, but groups may still know them'
     unreadable.push(...(await withCure(uid, tracesLeft, tellUnlisted(account, where, line))))
     line.end()
@@ -64,6 +63,7 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     if (faults.length > 0) {
       throw new CommandFailed('failed', `${uid} is erased, but ${faults.join('\nAnd ')}`)
     }
+    const [messages, topics] = [tally.messages, tally.topics.size]
     const dueAt = backups === null ? null : (backups.newestAt ?? Date.now()) + backups.everyMs
     if (json) {
       const ownBackupsBy = dueAt === null ? null : new Date(dueAt).toISOString()
@@ -118,25 +118,19 @@ async function forget(uid: string, where: Whereabouts): Promise<boolean> {
 
 /**
  * A restore leaves a user out only once the account is erased. So a group that has come back while the topics were read has their
- * messages again.
+ * messages again. Each restore leaves numbers out, and a topic that cannot be read may have come back, too.
  */
-async function removeRestored(
-  account: AccountFacts,
-  where: Whereabouts,
-): Promise<{ readonly messages: number; readonly unreadable: string[] }> {
-  let messages = 0
-  const unreadable = await visitWrittenIn(account, where, async (topic) => {
-    const facts = await askPeople(where, (it) =>
-      it.people<TopicFacts>('GET', ['topics', topic]).catch((error: unknown) => {
+function mayBeRestored(topic: string, where: Whereabouts): Promise<boolean> {
+  return askPeople(where, (it) =>
+    it.people<TopicFacts>('GET', ['topics', topic]).then(
+      ({ gaps }) => gaps !== undefined,
+      (error: unknown) => {
         const code = error instanceof AdminRefused ? error.code : undefined
-        if (code === 'no-such-topic' || code === 'internal') return null // the first reading names what is unreadable
-        throw error
-      }),
-    )
-    // Each restore leaves numbers out.
-    if (facts?.gaps !== undefined) messages += await removeWritten(account.uid, topic, where)
-  })
-  return { messages, unreadable }
+        if (code !== 'internal' && code !== 'no-such-topic') throw error
+        return code === 'internal'
+      },
+    ),
+  )
 }
 
 /** Topics keep rows of who was a member or has written, and the account has told only those in its list. Returns those that cannot be read. */
@@ -179,22 +173,21 @@ async function deleteUploads(
   return { files, left }
 }
 
-/** `topics`: those of the user's list, and others in which they have written. */
-async function removeAllWritten(
+/** Adds to `tally` what it removes, and where. Returns the topics that cannot be read. */
+function removeAllWritten(
   account: AccountFacts,
   where: Whereabouts,
   line: ProgressLine,
-): Promise<{ readonly messages: number; readonly topics: number; readonly unreadable: string[] }> {
-  const topics = new Set([...account.topics, ...account.leftTopics])
-  let messages = 0
+  tally: { messages: number; readonly topics: Set<string> },
+  isDue: typeof mayBeRestored = async () => true,
+): Promise<string[]> {
   let looked = 0
-  const unreadable = await visitWrittenIn(account, where, async (topic) => {
-    const removed = await removeWritten(account.uid, topic, where)
-    if (removed > 0) topics.add(topic)
-    messages += removed
+  return visitWrittenIn(account, where, async (topic) => {
+    const removed = (await isDue(topic, where)) ? await removeWritten(account.uid, topic, where) : 0
+    if (removed > 0) tally.topics.add(topic)
+    tally.messages += removed
     if (++looked % shownAtOnce === 0 || removed > 0) {
-      line.progress(`${messages} messages, ${looked} topics looked through`)
+      line.progress(`${tally.messages} messages, ${looked} topics looked through`)
     }
   })
-  return { messages, topics: topics.size, unreadable }
 }
