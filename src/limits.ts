@@ -20,6 +20,8 @@ export const limits = {
    * about that long. So it must leave time for the work and the ways, or every answer would come just too late.
    */
   maxWaitAtOwnerMs: 3_000,
+  /** How far a time may be ahead of a node's clock, ms. Above: a wrong clock has made it, and it does not count. */
+  maxClockAheadMs: 5_000,
   /**
    * Requests of one session that have no answer yet. Above: the node stops reading its socket until
    * answers leave.

@@ -17,9 +17,6 @@ import type { ProxyTopic } from './proxy-topic.ts'
  */
 export const maxWatchCalls = 1_000
 
-/** How far the time of an owner may be ahead, ms. A later change was made by a wrong clock, and would be news at each login. */
-const maxAheadMs = 5_000
-
 export interface WatchCallsDeps {
   readonly calls: Calls
   readonly clock: Clock
@@ -123,7 +120,8 @@ export class WatchCalls {
         deps.known(uid, proxy.name, modes[0]?.[4])
         if (since === undefined) return 'done'
         // Apps may have fetched the row, or the card of the other user, before the owner knew that they listen.
-        const isChanged = updated > since && updated <= deps.clock.now() + maxAheadMs
+        // A change by a wrong clock would be news at each login.
+        const isChanged = updated > since && updated <= deps.clock.now() + limits.maxClockAheadMs
         if (isChanged && deps.isCurrent(proxy)) tellToFetch(proxy, uid)
         if (touched >= since) this.#tellLast(proxy, uid, seq, since)
         return 'done'

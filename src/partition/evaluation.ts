@@ -9,6 +9,7 @@ import type { OutboxItem, Outcome } from '../chat/outcome.ts'
 import { replies } from '../chat/replies.ts'
 import type { OwnerError } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import { limits } from '../limits.ts'
 import type { Clock } from '../ports.ts'
 import type { Effect } from './effect.ts'
 
@@ -150,9 +151,6 @@ export interface OnlineUsers {
   isHere(entity: string, uid: string): boolean
 }
 
-/** If the clock goes back by more than this, it was corrected, and rules see the new time, ms. */
-const maxStepBackMs = 5_000
-
 /** All evaluations of a partition share one object. `at` prepares it for the next one. */
 export class RuleEnv implements Env {
   readonly limits: ChatLimits
@@ -165,8 +163,8 @@ export class RuleEnv implements Env {
   isTimeInDoubt = false
   isOutboxLong = false
 
-  constructor(limits: ChatLimits, presence: OnlineUsers) {
-    this.limits = limits
+  constructor(chatLimits: ChatLimits, presence: OnlineUsers) {
+    this.limits = chatLimits
     this.#presence = presence
   }
 
@@ -177,19 +175,19 @@ export class RuleEnv implements Env {
   opened(entity: Entity, clock: Clock): void {
     const own = clock.now()
     const aheadMs = (entity.changedAt?.() ?? 0) - own
-    if (aheadMs > 0 && aheadMs < maxStepBackMs)
+    if (aheadMs > 0 && aheadMs < limits.maxClockAheadMs)
       this.#caughtUpAt = Math.max(this.#caughtUpAt, own + 2 * (aheadMs + 1))
   }
 
   at(name: string, clock: Clock, isOutboxLong = false): this {
     const own = clock.now()
-    if (this.#caughtUpAt - own > 2 * maxStepBackMs) this.#caughtUpAt = 0 // the clock was corrected
+    if (this.#caughtUpAt - own > 2 * limits.maxClockAheadMs) this.#caughtUpAt = 0 // the clock was corrected
     const now = own < this.#caughtUpAt ? Math.floor((own + this.#caughtUpAt) / 2) : own
     this.isTimeInDoubt = clock.isInDoubt === true
     this.isOutboxLong = isOutboxLong
     this.#name = name
     // Hide small steps back of the clock. After a large one the time before was wrong.
-    if (now > this.now || this.now - now > maxStepBackMs) this.now = now
+    if (now > this.now || this.now - now > limits.maxClockAheadMs) this.now = now
     this.writingTime = this.isTimeInDoubt ? Math.max(this.now, clock.knownTime ?? 0) : this.now
     return this
   }
