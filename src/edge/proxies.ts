@@ -217,7 +217,7 @@ export class Proxies {
     attachment.isInChannel = isChannel
     if (!attachment.live) attachment.clear = clear ?? null
     attachment.resumes = request.cursor !== undefined
-    proxy.enter(attachment, seq, request.cursor, ts)
+    proxy.enter(attachment, seq, ts, request.cursor)
     // The owner that let the session in has lost the topic, or has meanwhile had a report that lacks this session.
     const isLate = attachment.announcements !== proxy.announcements
     sometimes(isLate, 'topic: a session was let in while its owner was told who listens')

@@ -116,10 +116,10 @@ export class ProxyTopic {
   }
 
   /**
-   * The owner has let the session in. `seq`: the last message before that. `resume`: the last
-   * message that the client has; the session gets those between at its own pace. `ts`: when, by the owner's clock.
+   * The owner has let the session in. `seq`: the last message before that. `ts`: when, by the owner's clock.
+   * `resume`: the last message that the client has; the session gets those between at its own pace.
    */
-  enter(attachment: Attachment, seq: number, resume = seq, ts = 0): void {
+  enter(attachment: Attachment, seq: number, ts: number, resume = seq): void {
     if (attachment.live) {
       this.#fanOut.pauseOrGoOn([attachment])
       if (attachment.rewinds(resume, seq)) this.behind(attachment, null)

@@ -115,7 +115,7 @@ function news(seq: number): TopicEvent {
 
 test('messages for which the backlog had no room are fetched, also if no later one comes', () => {
   const { proxy, asked, session } = proxyWorld()
-  proxy.enter(session('a'), 0)
+  proxy.enter(session('a'), 0, 0)
   proxy.attached(1, 1, []) // the first message is missing, and its number waits
   const last = maxBacklog / 2 + 1
   for (let seq = 2; seq <= last; seq++) proxy.events(1, [data(seq), news(seq)])
@@ -126,7 +126,7 @@ test('messages for which the backlog had no room are fetched, also if no later o
 test('in a full backlog the news of a deletion stays behind its message', () => {
   const { proxy, got, session } = proxyWorld()
   const onlyOwn = { to: 'attached', onlyUser: uid, needs: 0, anyOf: 0 } as const
-  proxy.enter(session('a'), 0)
+  proxy.enter(session('a'), 0, 0)
   proxy.attaching()
   proxy.events(1, [
     data(1),
@@ -142,13 +142,13 @@ test.for(['a report', 'a number', 'a session'] as const)(
   'the late page of an earlier catch-up lets no eviction overtake the messages that %s has shown',
   (what) => {
     const { proxy, got, session } = proxyWorld()
-    proxy.enter(session('a'), 0)
+    proxy.enter(session('a'), 0, 0)
     proxy.attached(1, 1, [])
     proxy.attached(1, 1, []) // so two pages are under way
     proxy.caughtUp([data(1)], 2, false, 1)
     if (what === 'a report') proxy.attached(1, 2, [])
     else if (what === 'a number') proxy.passed(1, 2)
-    else proxy.enter(session('b'), 2)
+    else proxy.enter(session('b'), 2, 0)
     proxy.events(1, [{ kind: 'evict', uid, unsub: true }])
     proxy.caughtUp([data(1)], 2, false, 1)
     proxy.caughtUp([data(2)], 3, false, 2)
@@ -179,7 +179,7 @@ test('a backlog that is full of other events is not looked through for each furt
     },
     ua: '',
   }
-  proxy.enter(session('a'), 0)
+  proxy.enter(session('a'), 0, 0)
   proxy.attached(1, 1, [])
   proxy.events(1, [watched])
   for (let n = 0; n < maxBacklog + 100; n++) proxy.events(1, [{ kind: 'agent', ua: '' }])
@@ -192,7 +192,7 @@ function note(what: string, seq: number): TopicEvent {
 
 test('a full backlog drops typing and old marks, and keeps changes of rights in their place', () => {
   const { proxy, got, session } = proxyWorld()
-  proxy.enter(session('a'), 0)
+  proxy.enter(session('a'), 0, 0)
   proxy.attaching()
   for (let seq = 1; seq < maxBacklog / 2; seq++) proxy.events(1, [note('kp', 0), note('read', seq)])
   proxy.events(1, [{ kind: 'modes', uid, want: 1, given: 1, member: true }])
@@ -203,7 +203,7 @@ test('a full backlog drops typing and old marks, and keeps changes of rights in 
 
 test('of other notes a full backlog keeps the latest', () => {
   const { proxy, got, session } = proxyWorld()
-  proxy.enter(session('a'), 0)
+  proxy.enter(session('a'), 0, 0)
   proxy.attaching()
   for (let seq = 0; seq <= maxBacklog; seq++) proxy.events(1, [note('data', seq)])
   proxy.attached(1, 0, [])

@@ -136,9 +136,9 @@ test('the link to the owner broke at this end only, and is back: calls go there 
 
 test('a page that begins behind the place of a session that came meanwhile is asked for anew', () => {
   const { proxy, asked, session } = proxyWorld()
-  proxy.enter(session('a'), 10)
+  proxy.enter(session('a'), 10, 0)
   proxy.attached(1, 12, [])
-  proxy.enter(session('b'), 5)
+  proxy.enter(session('b'), 5, 0)
   expect(asked).toEqual([[11, 13]])
   proxy.caughtUp([], 13, false, 11)
   expect(asked.at(-1)).toEqual([6, 13])
@@ -146,7 +146,7 @@ test('a page that begins behind the place of a session that came meanwhile is as
 
 test('who is not a member for the new owner is evicted, though the news of it was lost', () => {
   const { proxy, got, session } = proxyWorld()
-  proxy.enter(session('a'), 0)
+  proxy.enter(session('a'), 0, 0)
   proxy.attached(2, 0, [[uid, 0, 0, false, false]])
   expect(got).toMatchObject([{ ctrl: { code: 205 } }])
   expect(proxy.sessions.size).toBe(0)
@@ -155,8 +155,8 @@ test('who is not a member for the new owner is evicted, though the news of it wa
 test('a second {sub} that was not waited for keeps the place of the first', () => {
   const { proxy, got, session } = proxyWorld()
   const a = session('a')
-  proxy.enter(a, 1)
-  proxy.enter(a, 2)
+  proxy.enter(a, 1, 0)
+  proxy.enter(a, 2, 0)
   const message = { kind: 'data', seq: 2, from: uid, ts: 0, head: null, content: '2' } as const
   proxy.events(1, [{ ...message, skipSid: '' }])
   expect(got.map(({ data }) => data.seq)).toEqual([2])

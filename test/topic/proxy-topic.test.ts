@@ -69,7 +69,7 @@ function world() {
     const { attachment, seqs } = listener(sid)
     proxy.sessions.set(sid, attachment)
     proxy.grant(1, uid, mode, given, false)
-    proxy.enter(attachment, seq)
+    proxy.enter(attachment, seq, 0)
     return seqs
   }
   const answer = () => {
@@ -94,7 +94,7 @@ test('what comes between the request and the answer is not missed, what is histo
   proxy.events(1, [message(5), message(6), message(7)])
   expect(seqs).toEqual([])
   proxy.grant(1, uid, mode, mode, false)
-  proxy.enter(attachment, 5)
+  proxy.enter(attachment, 5, 0)
   proxy.events(1, [message(8)])
   expect(seqs).toEqual([6, 7, 8])
 })
@@ -221,7 +221,7 @@ test.each([mode, mode & ~R])(
     const { proxy, session } = proxyWorld(before)
     const attachment = session('back')
     attachment.resumes = true
-    proxy.enter(attachment, 0)
+    proxy.enter(attachment, 0, 0)
     // The owner that removed the user died before its stream said so. Only its answer to a watcher came.
     proxy.watched(1, 0, [[uid, 0, 0, false, false]])
     expect(attachment.isPaused).toBe(true)
@@ -234,7 +234,7 @@ test('a paused stream of a removed member goes on as that of a reader, who learn
   const { proxy, session } = proxyWorld(mode)
   const attachment = session('back')
   attachment.resumes = true
-  proxy.enter(attachment, 0)
+  proxy.enter(attachment, 0, 0)
   proxy.watched(1, 0, [[uid, 0, 0, false, false]])
   // Another session of the user begins to read the channel.
   proxy.grant(1, uid, mode, mode, true)
@@ -244,7 +244,7 @@ test('a paused stream of a removed member goes on as that of a reader, who learn
 test('of two catch-ups the first does not bring back a right that was taken before the end of the second', () => {
   const { proxy, session, got } = proxyWorld(mode & ~R)
   const give = (given: number) => ({ kind: 'modes', uid, want: mode, given, member: true }) as const
-  proxy.enter(session('in no report'), 0)
+  proxy.enter(session('in no report'), 0, 0)
   proxy.attached(1, 1, [])
   proxy.events(1, [give(mode), message(3), give(mode & ~R), message(4)])
   proxy.attached(1, 4, [])
@@ -258,7 +258,7 @@ test('a mark that waited for the first session is not told again after a gap', (
   const first = session('first')
   const mark = { kind: 'info', from: other, what: 'read', seq: 5, skipSid: '' } as const
   proxy.events(1, [{ ...mark, skipOwn: true, toWatchers: false }])
-  proxy.enter(first, 5)
+  proxy.enter(first, 5, 0)
   proxy.events(2, [{ kind: 'members', members: [{ uid: other, read: 5, recv: 5 }] }])
   expect(got).toMatchObject([{ info: { what: 'read', seq: 5 } }])
 })

@@ -73,7 +73,7 @@ test('who was banned and let in again hears who came meanwhile, also where all o
     { ...rights, given: 0x0f, member: true },
   ])
   proxy.grant(1, uid, 0x0f, 0x0f, false)
-  proxy.enter(session('s1'), 0)
+  proxy.enter(session('s1'), 0, 0)
   proxy.attached(1, 0, [])
   expect(got.map((m) => m.pres?.what)).toEqual(['off', 'on'])
 })

@@ -225,7 +225,7 @@ test('if too much waits for the answer to a {sub}, the news of a deletion stays'
   const toAll = { kind: 'pres', to: 'attached', needs: 0, anyOf: 0 } as const
   proxy.events(1, [{ ...toAll, what: 'del', clear: 1, delseq: [{ low: 1 }] }])
   for (let i = 0; i < maxHeldEvents; i++) proxy.events(1, [{ ...toAll, what: 'upd' }])
-  proxy.enter(late, 1)
+  proxy.enter(late, 1, 0)
   expect(got).toHaveLength(maxHeldEvents)
   expect(got[0]).toMatchObject({ pres: { what: 'del' } })
 })
