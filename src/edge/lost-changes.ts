@@ -150,7 +150,7 @@ export class LostChanges {
 }
 
 /** Null: the user is no member, or the topic has not answered. */
-function rowOfMember(answer: EntityResponse | undefined): MeRow | null {
+export function rowOfMember(answer: EntityResponse | undefined): MeRow | null {
   const row = (answer ?? null) as MeRow | null
   return row?.visits === true ? null : row
 }

@@ -8,6 +8,7 @@ import { clientTopicName, kindOf, otherUser } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AskEntity, Cards } from './cards.ts'
+import { rowOfMember } from './lost-changes.ts'
 
 /** Rows that are asked for at the same time. Each may hold a picture. */
 const rowsAtOnce = 16
@@ -47,13 +48,15 @@ export async function* meList(
   const { ims, hidden = false } = part
   const chosen = await inOrder(part, deps, until)
   if (chosen === undefined) return yield undefined
+  // The list may not know yet that the user is back. So a topic that has left it is asked, too, if it is alone: as when it has told
+  // an app something, and that fetches its row. Among others its row would stand at the time of the leaving, and upset the pages.
+  const isAlone = part.topics.length === 1
   let deadline: number | undefined = until
   for (let at = 0; at < chosen.length;) {
     const items = chosen.slice(at, at + rowsAtOnce)
     const rows = await Promise.all(
       items.map((item) =>
-        // Apps ask for one row when the topic has told them something. The list may not know yet that the user is back.
-        item.deleted === undefined || part.topics.length === 1
+        item.deleted === undefined || isAlone
           ? rowsOf(item, { ims, hidden }, deps, deadline)
           : Promise.resolve(rowsOfLeft(item, ims, deps.uid)),
       ),
@@ -131,9 +134,9 @@ async function rowsOf(
     peer === null ? null : cards.card(peer, payer, until),
   ])
   if (answer === undefined || card === undefined) return undefined
-  const found = answer as MeRow | null
+  const found = rowOfMember(answer)
   // If the user has just left, the list will soon say so, too.
-  if (found === null || found.visits === true) return rowsOfLeft(item, ims, uid)
+  if (found === null) return rowsOfLeft(item, ims, uid)
   if (!found.online) offline?.(topic)
   const me = hidden ? { ...found, online: false } : found
   const updated = Math.max(me.updated, card?.updated ?? 0)
