@@ -28,6 +28,8 @@ export interface EntityRequestRow {
   readonly tiny?: true
   /** Logins and push need it. So an edge that is refused for overload asks again. */
   readonly retried?: true
+  /** It undoes the deletion of an account. So it is refused until all topics have heard of that: a late one would go, or drop the user. */
+  readonly undeletes?: true
 }
 
 /** The one table of requests. `again`: it only reads, carries a key, or leads to the same result twice. */
@@ -90,7 +92,7 @@ const entityRequests = {
   'restore-messages': { of: ['conversation'], repeat: 'again', grows: true },
   'restore-topic': { of: ['conversation'], repeat: 'once', grows: true },
   'restore-member': { of: ['conversation'], repeat: 'again', grows: true },
-  'restore-account': { of: ['user'], repeat: 'once', grows: true },
+  'restore-account': { of: ['user'], repeat: 'once', grows: true, undeletes: true },
   schedule: { of: ['conversation'], repeat: 'again', grows: true },
   'scheduled-before': { of: ['conversation'], repeat: 'again' },
   scheduled: { of: ['conversation'], repeat: 'again' },

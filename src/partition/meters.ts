@@ -36,7 +36,7 @@ export function partitionMeters(metrics: Metrics): PartitionMeters {
     ),
     full: metrics.counter(
       'partition_queue_full_total',
-      'Evaluations refused because too many bytes were uncommitted, or they had waited too long',
+      'Evaluations refused because too many bytes were uncommitted, they had waited too long, or a restore came too early',
     ),
     broken: metrics.counter(
       'partition_rules_broken_total',

@@ -1,6 +1,5 @@
 import { Packr } from 'msgpackr'
 import { assert } from '../assert.ts'
-import type { EntityRequest } from '../chat/ask.ts'
 import type { OutboxMessage, OutboxItem } from '../chat/outcome.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { limits } from '../limits.ts'
@@ -149,12 +148,11 @@ export class Outbox {
     return this.#messages >= longOutbox
   }
 
-  /** True for the restore of an account whose deletion is still on its way. A topic that heard of it later would go, or drop the user. */
-  isOvertakenBy(entity: string, { kind }: EntityRequest): boolean {
-    if (kind !== 'restore-account') return false
+  /** True while the deletion of this account is on its way to a topic. */
+  hasDeletionOf(uid: string): boolean {
     const isDeletion = ({ message }: Waiting): boolean => {
       const { fact } = message.item
-      return fact.kind === 'user-state' && fact.uid === entity && fact.state === 'del'
+      return fact.kind === 'user-state' && fact.uid === uid && fact.state === 'del'
     }
     return [...this.#lanes.values()].some(({ queue }) => queue.some(isDeletion))
   }

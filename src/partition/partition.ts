@@ -111,7 +111,6 @@ export class Partition {
 
   /** Evaluates a request that comes from the cluster itself. */
   ask(name: string, ask: EntityRequest, sink: Sink<EntityResult>): void {
-    if (this.#outbox?.isOvertakenBy(name, ask) === true) return sink.refused('queue-full')
     this.#evaluate(requestEvaluation(name, ask, sink))
   }
 
@@ -180,7 +179,8 @@ export class Partition {
   #evaluate<T extends Outcome | EntityResult>(it: Evaluation<T>, since?: number): void {
     if (!this.#owned) return it.sink.refused('not-owner')
     const now = this.#clock.monotonic()
-    if (this.#queue.isFullFor(it) || now - (since ?? now) > limits.maxWaitAtOwnerMs) {
+    const isEarly = it.row?.undeletes === true && this.#outbox?.hasDeletionOf(it.name) === true
+    if (isEarly || this.#queue.isFullFor(it) || now - (since ?? now) > limits.maxWaitAtOwnerMs) {
       this.#meters.full.add()
       return it.sink.refused('queue-full')
     }
