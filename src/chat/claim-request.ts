@@ -1,6 +1,9 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 
+/** What an erased user answers to `alias-or-end`. No restore brings them back, so even the claim of one is void. */
+export const erasedEpoch = Number.MAX_VALUE
+
 /** What decides who holds a unique name. A part of the requests to entities. */
 export type ClaimRequest =
   /** Unique name (`nam:alias:alice`): claims it for `holder`. → 'ok' (also if it is theirs) | 'taken' | 'later' (see `takesOver`) */
@@ -15,7 +18,7 @@ export type ClaimRequest =
       readonly now?: number
       /** That holder has answered `alias-or-end`: what it claimed before this epoch is void. Owners up to 0.3.8 ignore it. */
       readonly takesFrom?: { readonly holder: UserId | TopicName; readonly before: number }
-      /** For a restore. The holder is still deleted and knows nothing of it, so nobody takes the name from it. */
+      /** For a restore. The holder is still deleted and knows nothing of it, so nobody takes the name from it, unless it is erased. */
       readonly restores?: true
     }
   /**

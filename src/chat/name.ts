@@ -3,6 +3,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { isRequestOf } from './entity-requests.ts'
 import type { EntityResponse, EntityRequest, LoginRecord } from './ask.ts'
+import { erasedEpoch } from './claim-request.ts'
 import type { AuthLevel } from './command.ts'
 import type { Entity, Env, Row, EntityResult } from './entity.ts'
 import type { Fact } from './fact.ts'
@@ -176,7 +177,7 @@ export class Name implements Entity {
       takesFrom !== undefined &&
       takesFrom.holder === held?.holder &&
       claimed < takesFrom.before &&
-      !held.restores
+      (!held.restores || takesFrom.before === erasedEpoch)
     // A claim that has travelled for long must not undo a later login. An epoch in the future is that of a wrong clock.
     if (takesOver && epoch < claimed && claimed <= Math.min(now, ask.now ?? now)) return 'later'
     if (held !== null && !takesOver && !isVoid) return 'taken'

@@ -7,6 +7,7 @@ import { isRequestOf } from './entity-requests.ts'
 import { accountFacts, administer } from './administer.ts'
 import { aliasOrEnd } from './aliases.ts'
 import type { EntityRequest, FoundRow, MeRow } from './ask.ts'
+import { erasedEpoch } from './claim-request.ts'
 import { namedAt } from './attachments.ts'
 import { bringBackAccount, lastWrites } from './bring-back.ts'
 import { pickColumns, shownColumns } from './columns.ts'
@@ -113,6 +114,7 @@ export class User implements Entity {
       case 'alias-or-end': {
         const row = account?.state === 'del' ? null : account
         if (ask.restores) return respond(row === null ? { lastEpoch: account?.epoch ?? 0 } : 'live')
+        if (account?.erased === true) return respond(erasedEpoch)
         return respond(aliasOrEnd(ask.tag, row, () => this.#record.touchAccount()))
       }
       case 'set-state':

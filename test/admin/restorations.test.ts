@@ -1,10 +1,13 @@
 import { expect, test } from 'vitest'
 import { Restorations } from '../../src/admin/restorations.ts'
+import type { EntityRequest } from '../../src/chat/ask.ts'
 import type { Env } from '../../src/chat/entity.ts'
 import { Name } from '../../src/chat/name.ts'
+import { claimAlias } from '../../src/edge/claim-alias.ts'
+import { Unanswered } from '../../src/edge/topics.ts'
 import type { Topics } from '../../src/edge/topics.ts'
 import { accountOf, beginAccount, holderOf } from '../../src/session/external-ids.ts'
-import { carl, dora, World } from '../chat/world.ts'
+import { carl, dora, team, World } from '../chat/world.ts'
 
 const admin = 'operator root'
 
@@ -77,4 +80,18 @@ test('who was erased stays so, and none of their tags is claimed', async () => {
   // A node of 0.3.4 does not look first.
   expect(w.ask(carl, { kind: 'restore-account', rows, claimed: [], admin })).toBe('erased')
   expect(w.ask(carl, { kind: 'account' })).toMatchObject({ state: 'del', erased: true })
+})
+
+test('the alias of a restore that broke off is kept for the next one, until its user is erased', async () => {
+  const w = new World()
+  w.account(carl, { tags: ['alias:carl'] })
+  const rows = [...w.rows.get(carl)!.values()]
+  w.ask(carl, { kind: 'close', admin })
+  const ask = async (name: string, request: EntityRequest) => w.ask(name, request)
+  const order: Topics['order'] = async (name, request) =>
+    request.kind === 'restore-account' ? new Unanswered('queue-full') : ask(name, request)
+  await new Restorations({ order }).account(carl, rows, undefined, admin)
+  expect(await claimAlias(ask, 'alias:carl', team, 0)).toBe(false)
+  w.ask(carl, { kind: 'close', admin, forget: true })
+  expect(await claimAlias(ask, 'alias:carl', team, 0)).toBe(true)
 })
