@@ -1,7 +1,7 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 
-/** What an erased user answers to `alias-or-end`. No restore brings them back, so even the claim of one is void. */
+/** Ends all claims of an erased user, even that of a restore: none brings them back. It is only compared, and no name stores it. */
 export const erasedEpoch = Number.MAX_VALUE
 
 /** What decides who holds a unique name. A part of the requests to entities. */

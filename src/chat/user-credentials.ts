@@ -1,5 +1,6 @@
 import type { UserId } from '../ids/user-id.ts'
 import { tellTags } from './aliases.ts'
+import { erasedEpoch } from './claim-request.ts'
 import type { Credential } from './command.ts'
 import type { EntityResult, Env } from './entity.ts'
 import type { OutboxItem } from './outcome.ts'
@@ -88,7 +89,8 @@ function freeUnused(
     account.epoch = epoch + 1
     record.touchAccount()
   }
-  return [{ to: `nam:${meth}:${val}`, fact: { kind: 'name-free', holder: uid, epoch } }]
+  const last = account.erased === true ? erasedEpoch : epoch
+  return [{ to: `nam:${meth}:${val}`, fact: { kind: 'name-free', holder: uid, epoch: last } }]
 }
 
 /** `{del cred}`: forgets an address. One that the account must have stays, unless there is another. */

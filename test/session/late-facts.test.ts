@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { Restorations } from '../../src/admin/restorations.ts'
+import { Unanswered } from '../../src/edge/topics.ts'
 import { tellDevice } from '../../src/session/devices.ts'
 import { personOf } from '../../src/session/login-providers.ts'
 import type { SessionDeps } from '../../src/session/session-deps.ts'
@@ -236,4 +238,22 @@ test('a proved address is not taken over, not even while its user is suspended',
   w.ask(anna, { kind: 'set-state', state: 'susp' })
   const answer = await codes.confirm({ uid: ben, serial: 1 }, 'email', '123456')
   expect([answer?.error, holderIn(w)]).toEqual(['taken', anna])
+})
+
+test('the address of a restore that broke off is kept for the next one, until its user is erased', async () => {
+  const w = await annasWorld()
+  w.account(ben)
+  await prove(w, anna)
+  const rows = [...w.rows.get(anna)!.values()]
+  const admin = 'operator'
+  w.ask(anna, { kind: 'close', admin })
+  await new Restorations({
+    order: async (name, request) =>
+      request.kind === 'restore-account' ? new Unanswered('queue-full') : w.ask(name, request),
+  }).account(anna, rows, undefined, admin)
+  await prove(w, ben)
+  expect(holderIn(w)).toBe(anna)
+  w.ask(anna, { kind: 'close', admin, forget: true })
+  w.now += 3_600_000
+  expect([await prove(w, ben), holderIn(w)]).toEqual([null, ben])
 })
