@@ -15,6 +15,10 @@ const agents = [
   ['tinodejs', 'web'],
 ] as const
 
+/** Each pause before a session tries again to take its device from an earlier user is twice as long, from the first to the longest, ms. */
+const firstPauseMs = 1_000
+const maxPauseMs = 16_000
+
 /** What sessions still have to say about their devices. */
 const underWay = new WeakMap<Session, Promise<unknown>>()
 
@@ -66,7 +70,7 @@ export async function isDeviceOf(
 
 /**
  * Tells the user's account where notices reach this device. `before`: the token that it had until now. Apps repeat this
- * at each connection, so it does no harm if nobody answers. Only a logout is said once, so the node repeats it.
+ * at each connection, so the user loses little if nobody answers. Only a logout is said once, so the node repeats it.
  * The result resolves when it is done; null: there is nothing to tell.
  */
 export function tellDevice(session: Session, before = ''): Promise<void> | null {
@@ -84,13 +88,25 @@ export function tellDevice(session: Session, before = ''): Promise<void> | null 
     const isLost = before !== '' && (await remove()) instanceof Unanswered
     if (isLost && id === '') await insist({ ...deps, topics }, uid, removal)
     if (id === '') return
-    if (options.takesDevices) await claimDevice(topics, session, device)
-    else await takeFromOther(topics, uid, device)
+    const answer = await (options.takesDevices
+      ? claimDevice(topics, session, device)
+      : takeFromOther(topics, uid, device))
+    takeAgain(answer, firstPauseMs)
   }
-  // In order: whoever logs out right after the login must not be registered afterwards.
-  const done = (underWay.get(session) ?? Promise.resolve()).then(tell).catch((error: unknown) => {
+  // An earlier user's notices must end. The claim is not repeated: the user may have logged out by another connection since.
+  const takeAgain = (answer: EntityResponse | Unanswered, pauseMs: number): void => {
+    if (!(answer instanceof Unanswered) || answer.why === 'internal') return
+    deps.timers.after(pauseMs, () => {
+      if (session.hasEnded || underWay.get(session) !== done) return
+      deps.metrics.deviceRetries.add()
+      const longer = Math.min(2 * pauseMs, maxPauseMs)
+      takeFromOther(topics, uid, device).then((next) => takeAgain(next, longer), failed)
+    })
+  }
+  const failed = (error: unknown): void =>
     logger.error({ error: String(error) }, 'a device could not be registered')
-  })
+  // In order: whoever logs out right after the login must not be registered afterwards.
+  const done = (underWay.get(session) ?? Promise.resolve()).then(tell).catch(failed)
   underWay.set(session, done)
   return done
 }
@@ -105,6 +121,7 @@ async function takeFromOther(
   { id, keys, at }: Device,
 ): Promise<EntityResponse | Unanswered> {
   const holder = await topics.order(deviceName(id), { kind: 'name-find' })
+  if (holder instanceof Unanswered) return holder
   if (typeof holder !== 'string' || holder === uid) return false
   return topics.order(holder, { kind: 'device-remove', id, upTo: at, auth: keys?.auth ?? '' })
 }

@@ -45,6 +45,7 @@ export interface SessionMetrics extends MemoryMetrics {
   readonly loginUnavailable: Counter
   readonly accounts: Counter
   readonly passwordsRefused: Counter
+  readonly deviceRetries: Counter
   readonly givenUp: Counter
   readonly owed: Gauge
   readonly latency: Histogram
@@ -81,10 +82,7 @@ export function sessionMetrics(from: Metrics): SessionMetrics {
       'bytes_out',
       'Bytes of messages written to clients, with their frame headers.',
     ),
-    overflows: counter(
-      'queue_overflows',
-      'Sessions closed with 1013: the client reads too slowly.',
-    ),
+    overflows: counter('queue_overflows', 'Sessions closed with 1013 for reading too slowly.'),
     keptNews: counter('kept_news', 'News kept back for clients that read too slowly.'),
     passedBy: counter('passed_by', 'Typing that clients who read too slowly were not told.'),
     malformed: counter('malformed', 'Messages that are no object in their codec.'),
@@ -113,6 +111,7 @@ export function sessionMetrics(from: Metrics): SessionMetrics {
     loginUnavailable: counter('login_unavailable', 'Logins that could not be decided now.'),
     accounts: counter('accounts', 'Accounts created.'),
     passwordsRefused: counter('passwords_refused', 'Password checks refused: too many wait.'),
+    deviceRetries: counter('device_retries', 'Retries to take a device from an earlier user.'),
     givenUp: counter('given_up', 'Logouts and clean-ups that no owner carried out within 2 min.'),
     owed: from.gauge('session_owed', 'Logouts, clean-ups and new codes that wait for an owner.'),
     latency: from.histogram(

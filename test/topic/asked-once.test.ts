@@ -1,5 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import type { EntityRequest } from '../../src/chat/ask.ts'
+import { deviceName } from '../../src/chat/devices.ts'
 import type { NoticeTargets } from '../../src/chat/devices.ts'
 import { invitationsName } from '../../src/chat/invitations.ts'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
@@ -115,7 +116,7 @@ async function withPhone() {
   }
   await it.settled(tell('phone'))
   expect(await devices()).toEqual(['phone'])
-  return { ...it, tell, devices, deps, warnings }
+  return { ...it, session, tell, devices, deps, warnings }
 }
 
 test('a phone that logs out gets no more notices, at the price of a few requests', async () => {
@@ -189,6 +190,51 @@ test('one account cannot take all room for logouts', async () => {
   await whileFull(() => tell('', 'phone'), limits.requestDeadlineMs)
   expect(warnings).toHaveLength(1)
   expect(owed.hasRoomFor(benId)).toBe(true)
+})
+
+/** Ben logs in on Ann's phone, and no owner answers for a minute. */
+async function withPhoneLent(takesDevices = true) {
+  const it = await withPhone()
+  const deps = { ...it.deps, options: { takesDevices } }
+  const his = { ...it.session(), deps, uid: benId, device: 'phone', hasEnded: false }
+  it.world.kill(1)
+  void tellDevice(his as unknown as Session)
+  await it.world.settle(60_000)
+  const retries = () => it.edge.counts.get('session_device_retries_total')
+  const mend = async () => {
+    await it.world.start(2)
+    await it.world.settle(20_000)
+    return it.order(deviceName('phone'), { kind: 'name-find' })
+  }
+  return { ...it, his, retries, mend }
+}
+
+test.for([true, false])(
+  'a login ends the notices of the earlier user as soon as owners answer; with push: %s',
+  async (takesDevices) => {
+    const { edge, devices, retries, mend } = await withPhoneLent(takesDevices)
+    expect(edge.deps.owed.size).toBe(0)
+    // Ben is not registered so late: he may have logged out by another connection.
+    expect([await mend(), await devices(), retries()]).toEqual([null, [], 6])
+  },
+)
+
+test('that does not undo a later login of the earlier user', async () => {
+  const { world, settled, tell, devices, retries } = await withPhoneLent()
+  await world.start(2)
+  await settled(tell('phone'))
+  expect(retries()).toBe(5)
+  await world.settle(40_000)
+  expect([await devices(), retries()]).toEqual([['phone'], 6])
+})
+
+test.for(['ends', 'logs out'])('it is not tried any more when the session %s', async (how) => {
+  const { world, his, retries } = await withPhoneLent()
+  const before = retries()
+  if (how === 'ends') his.hasEnded = true
+  else void tellDevice(Object.assign(his, { device: '' }) as unknown as Session, 'phone')
+  await world.settle(40_000)
+  expect(retries()).toBe(before)
 })
 
 test('a late logout does not undo the next login', async () => {

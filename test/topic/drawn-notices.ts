@@ -142,7 +142,8 @@ class Notices implements Story {
       }
       return answer
     }
-    const metrics = { owed: noMetrics.gauge('', ''), givenUp: noMetrics.counter('', '') }
+    const counter = noMetrics.counter('', '')
+    const metrics = { owed: noMetrics.gauge('', ''), givenUp: counter, deviceRetries: counter }
     const system = { clock, timers: time, logger: silentLogger, metrics }
     const deps = { ...system, topics: { order }, options: { takesDevices: true } }
     const facts = { uid, serial, device: phone, lang: 'en', platform: 'ios', sid: '' }
