@@ -39,9 +39,10 @@ export const linkNemeses: readonly Nemesis[] = [
     aroundOne,
     () => ({ kind: 'clog' }),
   ),
-  broken('bandwidth', 'N12: 100 kB/s on the links of one node.', aroundOne, () => ({
+  broken('bandwidth', 'N12: all that one node sends and gets shares 200 kB/s.', aroundOne, () => ({
     kind: 'bandwidth',
-    bytesPerSecond: 100_000,
+    bytesPerSecond: 200_000,
+    line: { freeAt: 0 },
   })),
   broken('half-open', 'N13: connections of one node stay up, bytes vanish.', isolate, hole),
   broken(

@@ -135,8 +135,10 @@ export class Flow {
     if (fault.kind === 'delay')
       return Math.max(soonest, now + fault.ms + this.#random.below(Math.floor(fault.jitterMs) + 1))
     if (fault.kind === 'loss') return Math.max(soonest, now + this.#retransmittedAfter(fault))
-    if (fault.kind === 'bandwidth') return soonest + (bytes / fault.bytesPerSecond) * 1000
-    return soonest
+    if (fault.kind !== 'bandwidth') return soonest
+    const { bytesPerSecond, line = { freeAt: 0 } } = fault
+    line.freeAt = Math.max(soonest, line.freeAt) + (bytes / bytesPerSecond) * 1000
+    return line.freeAt
   }
 
   /** ms; 0: not lost. */

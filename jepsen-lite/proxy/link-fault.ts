@@ -7,7 +7,12 @@ export type LinkFault =
   | { readonly kind: 'blackhole' }
   /** Each chunk waits `ms` plus up to `jitterMs`; the order stays. */
   | { readonly kind: 'delay'; readonly ms: number; readonly jitterMs: number }
-  | { readonly kind: 'bandwidth'; readonly bytesPerSecond: number }
+  /** For each connection and direction by itself, unless they have a `line`: then all wait in its one queue. `freeAt`: monotonic ms. */
+  | {
+      readonly kind: 'bandwidth'
+      readonly bytesPerSecond: number
+      readonly line?: { freeAt: number }
+    }
   /** Nothing moves; when the fault ends, everything held back goes at once. */
   | { readonly kind: 'clog' }
   /** A connection is reset; with `midFrame`, after half a chunk went through. */

@@ -137,6 +137,15 @@ test('bandwidth: so many bytes a second', async () => {
   expect(performance.now() - started).toBeGreaterThan(150)
 })
 
+test('bandwidth: connections with one line share it', async () => {
+  const both = [await connected(), await connected()]
+  proxy.setFault({ kind: 'bandwidth', bytesPerSecond: 100_000, line: { freeAt: 0 } }, 'forward')
+  const started = performance.now()
+  for (const client of both) client.socket.write(Buffer.alloc(10_000))
+  await until(() => total() === 20_000)
+  expect(performance.now() - started).toBeGreaterThan(180)
+})
+
 test('clog: nothing, then everything', async () => {
   const client = await connected()
   proxy.setFault({ kind: 'clog' })
