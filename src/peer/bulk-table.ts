@@ -3,11 +3,12 @@ import type { Gauge, Metrics } from '../ports.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { BulkReader } from './bulk-reader.ts'
+import { Arrivals } from './bulk-window.ts'
 import { BulkWriter } from './bulk-writer.ts'
 import type { HandshakeRefusal } from './handshake.ts'
 import type { PeerAddress, PeerIdentity } from './identity.ts'
 import type { Incoming } from './incoming.ts'
-import type { LinkDeps } from './peer-link.ts'
+import type { LinkDeps, PeerLink } from './peer-link.ts'
 
 export type BulkHandler = (from: NodeIndex, header: unknown, chunks: BulkReader) => Promise<void>
 
@@ -25,6 +26,8 @@ export class BulkTable {
   readonly #deps: LinkDeps
   readonly #handler: BulkHandler | undefined
   readonly #gauge: Gauge
+  readonly #heldGauge: Gauge
+  readonly #arrivals: Arrivals
   readonly #outgoing = new Map<BulkWriter, NodeIndex>()
   readonly #incoming = new Map<Incoming, BulkIn>()
   #lastTick: number
@@ -32,14 +35,30 @@ export class BulkTable {
   constructor(deps: LinkDeps, metrics: Metrics, handler: BulkHandler | undefined) {
     this.#deps = deps
     this.#handler = handler
+    this.#arrivals = new Arrivals(deps.clock)
     this.#lastTick = deps.clock.monotonic()
     this.#gauge = metrics.gauge('peer_bulk_streams', 'Open bulk streams from and to peers')
+    this.#heldGauge = metrics.gauge(
+      'peer_bulk_held_bytes',
+      'Bytes of bulk streams that wait for room on the line',
+    )
   }
 
-  open(to: NodeIndex, address: PeerAddress | undefined, header: unknown): BulkWriter {
-    const writer: BulkWriter = new BulkWriter(to, address, header, this.#deps, () => {
-      this.#outgoing.delete(writer)
-      this.#count()
+  open(
+    to: NodeIndex,
+    address: PeerAddress | undefined,
+    header: unknown,
+    link: PeerLink | undefined,
+  ): BulkWriter {
+    const writer: BulkWriter = new BulkWriter(to, address, header, {
+      ...this.#deps,
+      arrivals: this.#arrivals,
+      leastRttMs: () => link?.leastRttMs ?? 0,
+      streams: () => this.#outgoing.size,
+      closed: () => {
+        this.#outgoing.delete(writer)
+        this.#count()
+      },
     })
     if (address !== undefined) this.#outgoing.set(writer, to)
     this.#count()
@@ -89,7 +108,12 @@ export class BulkTable {
     // While this process stood still it heard nobody. What came meanwhile still waits in the kernel.
     const stoodMs = Math.max(0, now - this.#lastTick - pingEveryMs)
     this.#lastTick = now
-    for (const writer of this.#outgoing.keys()) writer.tick(now, stoodMs)
+    let heldBytes = 0
+    for (const writer of this.#outgoing.keys()) {
+      writer.tick(now, stoodMs)
+      heldBytes += writer.heldBytes
+    }
+    this.#heldGauge.set(heldBytes)
     for (const [incoming, bulk] of this.#incoming) {
       const { socket } = incoming
       bulk.lastHeard = Math.min(now, bulk.lastHeard + stoodMs)

@@ -1,9 +1,12 @@
 import { randomBytes } from 'node:crypto'
+import { crc32 } from 'node:zlib'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Cancel } from '../ports.ts'
 import { afterLookup } from '../tcp/name-lookups.ts'
+import { FrameWriter } from '../wire/frame-writer.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
+import { BulkWindow, type BulkWindowDeps } from './bulk-window.ts'
 import { FrameSocket } from './frame-socket.ts'
 import { DialerHandshake, nonceBytes } from './handshake.ts'
 import type { PeerAddress } from './identity.ts'
@@ -14,14 +17,20 @@ export class BulkBroken extends Error {
   override readonly name = 'BulkBroken'
 }
 
+export interface BulkWriterDeps extends LinkDeps, Omit<BulkWindowDeps, 'write'> {
+  /** The connection is gone. */
+  closed(): void
+}
+
 /**
  * The sending end of a bulk stream. Make one write at a time, and wait for each before the next.
  * Every promise settles. If the receiver gives no sign of life, they reject with BulkBroken.
  */
 export class BulkWriter {
-  readonly #deps: LinkDeps
+  readonly #deps: BulkWriterDeps
   readonly #header: unknown
-  readonly #closed: () => void
+  readonly #frames = new FrameWriter({ checksum: crc32 })
+  readonly #window: BulkWindow
   readonly #socket: FrameSocket | null = null
   readonly #handshake: DialerHandshake
   #cancelDeadline: Cancel = () => {}
@@ -39,12 +48,11 @@ export class BulkWriter {
     to: NodeIndex,
     address: PeerAddress | undefined,
     header: unknown,
-    deps: LinkDeps,
-    closed: () => void,
+    deps: BulkWriterDeps,
   ) {
     this.#deps = deps
     this.#header = header
-    this.#closed = closed
+    this.#window = new BulkWindow({ ...deps, write: (bytes) => this.#socket?.write(bytes) })
     this.#handshake = new DialerHandshake(deps.context, to, 'bulk', randomBytes(nonceBytes))
     if (address === undefined) {
       this.#broken = 'unknown-member'
@@ -62,6 +70,10 @@ export class BulkWriter {
     })
   }
 
+  get heldBytes(): number {
+    return this.#window.heldBytes
+  }
+
   /**
    * Sends one chunk, which must not be empty and has at most 4 MiB. Never change its bytes
    * afterwards. Resolves when the next chunk may come. Rejects with BulkBroken.
@@ -71,15 +83,16 @@ export class BulkWriter {
     this.#chunks++
     const { buffer, byteOffset, byteLength } = chunk
     const bytes = Buffer.from(buffer, byteOffset, byteLength) // the same memory
-    this.#socket?.sendBytes(peerKinds.bulkChunk, bytes, sum)
-    await this.#until(() => (this.#socket?.waitingBytes ?? 0) < highWaterBytes)
+    this.#frames.addBytes(peerKinds.bulkChunk, bytes, sum)
+    this.#window.send(this.#frames.take())
+    await this.#until(() => this.heldBytes + (this.#socket?.waitingBytes ?? 0) < highWaterBytes)
   }
 
   /** Resolves when the receiver has used everything. Rejects with BulkBroken. */
   async end(): Promise<void> {
     await this.#until(() => this.#isOpen)
     this.#isEndSent = true
-    this.#socket?.send([peerKinds.bulkEnd, this.#chunks])
+    this.#send([peerKinds.bulkEnd, this.#chunks])
     await this.#until(() => this.#isDone)
   }
 
@@ -102,10 +115,20 @@ export class BulkWriter {
     if (this.#isOpen && silent) this.#socket?.close('no sign of life')
   }
 
+  #send(message: PeerMessage): void {
+    this.#frames.add(message)
+    this.#window.send(this.#frames.take())
+  }
+
   #receive(message: PeerMessage): void {
     this.#lastHeard = this.#deps.clock.monotonic()
     if (this.#isOpen) {
-      if (message[0] !== peerKinds.bulkDone) return
+      const [kind, , arrived] = message
+      if (kind === peerKinds.pong && typeof arrived === 'number') {
+        this.#window.arrived(arrived)
+        this.#wake()
+      }
+      if (kind !== peerKinds.bulkDone) return
       this.#isDone = this.#isEndSent
       this.#socket?.finish('done')
       return
@@ -117,14 +140,14 @@ export class BulkWriter {
     this.#cancelDeadline()
     this.#socket?.trust()
     this.#isOpen = true
-    this.#socket?.send([peerKinds.bulkOpen, this.#header])
+    this.#send([peerKinds.bulkOpen, this.#header])
     this.#wake()
   }
 
   #lost(why: string): void {
     this.#cancelDeadline()
     if (!this.#isDone) this.#broken ??= why
-    this.#closed()
+    this.#deps.closed()
     this.#wake()
   }
 
@@ -143,5 +166,5 @@ export class BulkWriter {
   }
 }
 
-/** Bytes that may wait for the kernel before a write has to wait. */
+/** Bytes that may wait for the window and the kernel before a write has to wait. */
 const highWaterBytes = 512 * 1024

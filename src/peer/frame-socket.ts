@@ -14,6 +14,8 @@ export interface FrameSocketEvents {
   closed(why: string): void
   /** The kernel has taken what was written. */
   drained?(): void
+  /** Bytes have come, and their messages have been passed on. */
+  heard?(): void
 }
 
 /**
@@ -90,7 +92,13 @@ export class FrameSocket {
   /** Gives everything that was posted to the kernel, in one write. */
   flush(): void {
     if (this.#isClosed) return
-    const frames = this.#writer.take()
+    this.write(this.#writer.take())
+    if (this.#socket.writableLength === 0) this.#writer.recycle()
+  }
+
+  /** Gives frames, or slices of them, to the kernel in one write. Never change them afterwards. */
+  write(frames: readonly Buffer[]): void {
+    if (this.#isClosed) return
     if (frames.length === 1) {
       writeBytes(this.#socket, frames[0] as Buffer)
     } else if (frames.length > 1) {
@@ -98,17 +106,10 @@ export class FrameSocket {
       for (const frame of frames) this.#socket.write(frame)
       this.#socket.uncork()
     }
-    if (this.#socket.writableLength === 0) this.#writer.recycle()
   }
 
   send(message: PeerMessage): void {
     this.post(message)
-    this.flush()
-  }
-
-  /** Sends [kind, bytes] without copying the bytes, which must not change afterwards. `sum`: their CRC-32, if known. */
-  sendBytes(kind: number, bytes: Buffer, sum?: number): void {
-    this.#writer.addBytes(kind, bytes, sum)
     this.flush()
   }
 
@@ -146,6 +147,7 @@ export class FrameSocket {
     this.bytesHeard += chunk.length
     const fault = this.#reader.push(chunk, this.#take)
     if (fault !== null) this.close(fault)
+    else this.#events.heard?.()
   }
 
   readonly #take = (message: PeerMessage): boolean => {

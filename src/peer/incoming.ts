@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import type { Cancel } from '../ports.ts'
 import { firstRoomKind, peerKinds } from '../wire/peer-kinds.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
+import { reportBytes } from './bulk-window.ts'
 import { FrameSocket } from './frame-socket.ts'
 import { AcceptorHandshake, isExpulsion, nonceBytes, refusalMessage } from './handshake.ts'
 import type { Purpose, HandshakeRefusal } from './handshake.ts'
@@ -37,6 +38,10 @@ export class Incoming {
   #lastHeard = 0
   #lastTick: number
   #lastBeat = 0
+  /** Of a bulk stream: how many of the bytes that were heard belong to the handshake, and how many the sender knows of. */
+  #handshakeBytes = 0
+  #reportedBytes = 0
+  #isReportDue = false
 
   constructor(socket: Socket, deps: LinkDeps, events: IncomingEvents) {
     this.#deps = deps
@@ -46,6 +51,7 @@ export class Incoming {
     this.socket = new FrameSocket(socket, {
       message: (message) => this.#receive(message),
       closed: (why) => this.#closed(why),
+      heard: () => this.#reportSoon(),
     })
     this.#cancelDeadline = deps.timers.after(deps.settings.handshakeMs, () => {
       this.#refuse('deadline')
@@ -107,7 +113,26 @@ export class Incoming {
       this.socket.trust()
       this.#lastHeard = this.#deps.clock.monotonic()
     }
-    if (step.send !== null) this.socket.send(step.send)
+    if (step.send !== null) this.socket.post(step.send)
+    if (this.peer !== null && this.purpose === 'bulk') {
+      // The first report leaves with the welcome, so the sender knows from its first byte that there will be more.
+      this.#handshakeBytes = this.socket.bytesHeard
+      this.#report()
+    } else this.socket.flush()
+  }
+
+  #reportSoon(): void {
+    if (this.purpose !== 'bulk' || this.peer === null || this.#isReportDue) return
+    if (this.socket.bytesHeard - this.#reportedBytes < reportBytes) return
+    this.#isReportDue = true
+    this.#deps.timers.soon(() => this.#report())
+  }
+
+  /** Tells the sender of a bulk stream how many bytes have come (bulk-window.ts). Nodes of 0.3.29 see only a sign of life in it. */
+  #report(): void {
+    this.#isReportDue = false
+    this.#reportedBytes = this.socket.bytesHeard
+    this.socket.send([peerKinds.pong, 0, this.#reportedBytes - this.#handshakeBytes])
   }
 
   #beat(asked: number, now: number): void {

@@ -96,6 +96,11 @@ export class PeerLink {
     return this.#roundTrips.averageMs
   }
 
+  /** The shortest of these times on this connection. */
+  get leastRttMs(): number | undefined {
+    return this.#roundTrips.leastMs
+  }
+
   /** True while answers come so late that failover is slow. */
   get isSlow(): boolean {
     return this.#roundTrips.isSlow

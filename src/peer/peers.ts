@@ -276,7 +276,7 @@ export class Peers {
    * messages. `header` tells the other side what it is. This never fails; the first write does.
    */
   openBulk(to: NodeIndex, header: unknown): BulkWriter {
-    return this.#bulks.open(to, this.#members().get(to), header)
+    return this.#bulks.open(to, this.#members().get(to), header, this.#peers.get(to)?.link)
   }
 
   /** Closes all links, and calls `down` for those that were up. You may call it twice. */

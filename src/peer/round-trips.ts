@@ -5,6 +5,7 @@ const lateInARow = 10
 export class RoundTrips {
   readonly #slowMs: number
   #averageMs: number | undefined
+  #leastMs: number | undefined
   #late = 0
 
   constructor(slowMs: number) {
@@ -16,6 +17,11 @@ export class RoundTrips {
     return this.#averageMs
   }
 
+  /** That of an empty line, as far as it is known. Undefined before the first answer. */
+  get leastMs(): number | undefined {
+    return this.#leastMs
+  }
+
   get isSlow(): boolean {
     return this.#late >= lateInARow
   }
@@ -24,6 +30,7 @@ export class RoundTrips {
   add(ms: number): boolean {
     const average = this.#averageMs ?? ms
     this.#averageMs = average + (ms - average) / 8
+    this.#leastMs = Math.min(this.#leastMs ?? ms, ms)
     this.#late = ms > this.#slowMs ? this.#late + 1 : 0
     return this.#late === lateInARow
   }

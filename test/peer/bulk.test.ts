@@ -92,6 +92,19 @@ test('a slow receiver holds the sender back; messages pass meanwhile', async () 
   expect(bytes).toBe(total * chunk.length)
 })
 
+test('little is under way while nothing arrives', async () => {
+  let hasBegun = false
+  const { one, proxy } = await pair(async (_from, _header, chunks) => {
+    for await (const _ of chunks) hasBegun = true
+  })
+  const stream = one.peers.openBulk(2, null)
+  await stream.write(Buffer.alloc(10))
+  await until(() => hasBegun, 'the first chunk')
+  proxy.swallow = 'from-dialler'
+  await stream.write(Buffer.alloc(400_000))
+  expect(stream.heldBytes).toBeGreaterThan(350_000)
+})
+
 test.for([
   ['the receiver fails', async () => Promise.reject(new Error('disk full'))],
   [
