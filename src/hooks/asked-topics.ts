@@ -1,11 +1,11 @@
-import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
+import type { EntityRequest } from '../chat/ask.ts'
 import type { PubCommand, SessionId } from '../chat/command.ts'
 import type { CtrlPart } from '../chat/replies.ts'
 import { addressee } from '../edge/addressee.ts'
 import { errorMessage, replyMessage } from '../edge/render.ts'
 import type { Addressee } from '../edge/render.ts'
 import type { ServerMessage } from '../edge/server-message.ts'
-import type { Principal, Subscriber, TopicRequest, Topics, Unanswered } from '../edge/topics.ts'
+import type { Principal, Subscriber, TopicRequest, Topics } from '../edge/topics.ts'
 import type { WorkDebts } from '../edge/work-debts.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -131,12 +131,12 @@ export class AskedTopics implements Topics {
     return this.#topics.isInChannel(sid, topic)
   }
 
-  ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined> {
-    return this.#topics.ask(entity, ask)
+  ask(...question: Parameters<Topics['ask']>): ReturnType<Topics['ask']> {
+    return this.#topics.ask(...question)
   }
 
-  order(entity: string, ask: EntityRequest): Promise<EntityResponse | Unanswered> {
-    return this.#topics.order(entity, ask)
+  order(...request: Parameters<Topics['order']>): ReturnType<Topics['order']> {
+    return this.#topics.order(...request)
   }
 }
 

@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest'
 import type { PubCommand } from '../../src/chat/command.ts'
+import { AskedTopics } from '../../src/hooks/asked-topics.ts'
 import { BeforeHook, verdictOf } from '../../src/hooks/before-hook.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { World } from '../topic/world.ts'
 import { HookServer } from './hook-server.ts'
 import type { HookAnswer } from './hook-server.ts'
 
@@ -47,4 +49,16 @@ test('null in an answer says nothing', () => {
 
 test('the error about an answer that is no JSON does not quote it: it may be the message', () => {
   expect(() => verdictOf('{"content": private}', command)).toThrow(/^its answer is no JSON$/)
+})
+
+test.for(['ask', 'order'] as const)('with a hook, `%s` keeps its deadline', async (verb) => {
+  const world = new World(1) // no partition has an owner
+  const { hub, clock } = world.node(1)
+  const topics = new AskedTopics(hub, { ask: async () => ({ kind: 'unknown' }) }, clock)
+  let hasEnded = false
+  void topics[verb]('inv:all', { kind: 'invitation-list' }, clock.monotonic() + 100).then(
+    () => (hasEnded = true),
+  )
+  await world.settle(200)
+  expect(hasEnded).toBe(true)
 })
