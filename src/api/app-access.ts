@@ -18,7 +18,7 @@ export class AppAccess {
   readonly #buckets = new Map<string, TokenBucket>()
   #keys: ReadonlyMap<string, AppKey> = new Map()
   #readAt = -Infinity
-  #reading: Promise<void> | null = null
+  #reading: Promise<boolean> | null = null
 
   constructor(deps: { topics: Pick<Topics, 'ask'>; clock: Clock }) {
     this.#topics = deps.topics
@@ -61,20 +61,29 @@ export class AppAccess {
 
   async #find(id: string): Promise<AppKey | undefined> {
     const age = this.#clock.monotonic() - this.#readAt
-    // A key that was made a moment ago is looked for at once.
-    if (age > freshMs || !this.#keys.has(id)) await (this.#reading ??= this.#read())
+    if (!this.#keys.has(id)) await this.#lookFor(id)
+    else if (age > freshMs) await (this.#reading ??= this.#read())
     if (this.#clock.monotonic() - this.#readAt > leaseMs) throw new Problem('no-owner')
     return this.#keys.get(id)
   }
 
-  async #read(): Promise<void> {
+  /** The key may have been made a moment ago, and a 401 is final. So only a list that was asked for after the call came may lack it. */
+  async #lookFor(id: string): Promise<void> {
+    if (this.#reading !== null && !(await this.#reading)) throw new Problem('no-owner')
+    if (this.#keys.has(id)) return
+    if (!(await (this.#reading ??= this.#read()))) throw new Problem('no-owner')
+  }
+
+  /** False: no answer came. */
+  async #read(): Promise<boolean> {
     const at = this.#clock.monotonic()
     const found = await this.#topics.ask(appKeysName, { kind: 'app-key-list' })
     this.#reading = null
-    if (!Array.isArray(found)) return
+    if (!Array.isArray(found)) return false
     this.#keys = new Map((found as readonly AppKey[]).map((key) => [key.id, key]))
     this.#readAt = at
     for (const id of this.#buckets.keys()) if (!this.#keys.has(id)) this.#buckets.delete(id)
+    return true
   }
 
   #take({ id, perSecond }: AppKey): void {

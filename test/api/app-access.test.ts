@@ -46,6 +46,25 @@ test('while the list has no owner calls wait for it, and keys count for 10 s fro
   expect(await call()).toEqual(['no-owner', 4_000])
 })
 
+test('a new key is not called unknown by a list that was asked for before it was made, or by none', async () => {
+  const reads: ((list: unknown) => void)[] = []
+  const ask = () => new Promise((go) => reads.push(go))
+  const access = new AppAccess({ topics: { ask } as unknown as Topics, clock: new VirtualTime() })
+  const call = (key = newAppKey()) =>
+    access.admit(`Bearer ${appKeyText(key)}`, scope).then(
+      () => 'ok',
+      ({ error }) => error as string,
+    )
+  const answer = (list: unknown) => (reads.shift()?.(list), new Promise(setImmediate))
+  const key = newAppKey()
+  const calls = [call(), call(key), call()]
+  await answer([])
+  await answer([{ id: key.id, hash: appKeyHash(key.secret), scopes: [scope], perSecond: 100 }])
+  calls.push(call())
+  await answer(undefined)
+  expect(await Promise.all(calls)).toEqual(['auth-failed', 'ok', 'auth-failed', 'no-owner'])
+})
+
 test('a key opens only with its secret, and only its scopes', async () => {
   const { access, key } = await nodeWith(0, [])
   const guessed = appKeyText({ ...newAppKey(), id: key.id })
