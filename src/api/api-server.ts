@@ -264,7 +264,7 @@ export class ApiServer {
       }
     }
     const done = await (kept === undefined
-      ? this.#once.run(write, mint, carryOut)
+      ? this.#once.run(write, () => one.extendId?.(api, mint(), params) ?? mint(), carryOut)
       : this.#once.firstUpload(write, kept as StoredUpload))
     if (done.repeated) repeated()
     return done.answer

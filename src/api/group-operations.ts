@@ -1,5 +1,6 @@
 import { J, groupAuthMode, modeText } from '../chat/access-mode.ts'
 import type { Json, SetSub } from '../chat/command.ts'
+import { isProducerId } from '../chat/producers.ts'
 import { aliasesOf } from '../chat/tag-list.ts'
 import { clearMark } from '../chat/json-merge.ts'
 import { onlyAdmins } from '../chat/writers.ts'
@@ -116,7 +117,7 @@ async function isRefusedBy(
   user: UserId,
 ): Promise<boolean> {
   try {
-    const command = { kind: 'set', sub: { user }, byProgram: true } as const
+    const command = { kind: 'set', sub: { user }, byProgram: true, onlyNew: true } as const
     await actAs(api.topics, owner, api.mint.session(), topic, command)
     return false
   } catch (error) {
@@ -232,6 +233,7 @@ const give = operation({
   says: 'Makes a member the owner of a group, whoever owns it now.',
   params: member,
   answer: { changed: { type: 'boolean', description: 'false: it was theirs already' } },
+  mints: 'session',
   async run(api, call) {
     const topic = await managedGroup(api, call)
     if (call.app.as !== undefined) {
@@ -239,7 +241,10 @@ const give = operation({
       throw new Problem('denied', `a bot cannot make somebody the owner unasked: ${cure}`)
     }
     const to = await api.accounts.find(call.params['user'] ?? '')
-    const changed = await api.accounts.order(topic, { kind: 'give-topic', to, admin: call.by })
+    // If a node up to 0.3.29 took the first attempt, the id is of another kind.
+    const once = isProducerId(call.id, api.clock.now()) ? { key: call.id } : {}
+    const order = { kind: 'give-topic', to, admin: call.by, ...once } as const
+    const changed = await api.accounts.order(topic, order)
     if (typeof changed === 'boolean') return { changed }
     throw new Problem(
       'policy',

@@ -50,14 +50,15 @@ export class OnceOnly {
   /** `repeated`: the answer is that of an earlier attempt. */
   async run(
     request: WriteRequest,
-    mint: () => string,
+    mint: () => string | Promise<string>,
     carryOut: (id: string) => Promise<Json>,
   ): Promise<{ readonly answer: Json; readonly repeated: boolean }> {
     const { app, idempotencyKey, text, appSecret } = request
-    if (idempotencyKey === undefined) return { answer: await carryOut(mint()), repeated: false }
+    if (idempotencyKey === undefined)
+      return { answer: await carryOut(await mint()), repeated: false }
     const key = hashOf(`${app} ${idempotencyKey}`)
     const entity = keyEntityName(murmur3(key, 0) % keyEntities)
-    const own = { key, request: hashOf(text, appSecret), id: mint(), at: this.#clock.now() }
+    const own = { key, request: hashOf(text, appSecret), id: await mint(), at: this.#clock.now() }
     const first = await this.#topics.order(entity, { kind: 'key-begin', first: own })
     if (first instanceof Unanswered) throw new Problem(first.why)
     const { request: known, id, answer: stored } = first as KeyedRequest

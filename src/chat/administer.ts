@@ -12,13 +12,11 @@ import type { OutboxItem } from './outcome.ts'
 import { draft, respond } from './replies.ts'
 import { maxGoneTopics } from './user-record.ts'
 import type { Account, UserRecord } from './user-record.ts'
-import { deleteUser, revoke, tellState } from './user-set.ts'
+import { deleteUser, noteOrder, revoke, tellState } from './user-set.ts'
 import { unproved } from './user-credentials.ts'
 
 /** An account whose user has not proved a required address by then may be removed. */
 const maxUnprovedMs = 30 * 3_600_000
-/** Requests that an account remembers, in case they are repeated. Above: the first is forgotten. */
-const maxOrders = 4
 
 /** Null: there is no such account. False: it was so already. */
 export function administer(
@@ -31,12 +29,9 @@ export function administer(
   if (account === null) return respond(null)
   const { key } = order
   if (key === undefined) return carryOut(uid, record, account, order, env)
-  const { orders = [] } = account
-  if (orders.includes(key)) return respond(true)
+  if (account.orders?.includes(key) === true) return respond(true)
   const result = carryOut(uid, record, account, order, env)
-  if (result.response !== null && result.response !== false) {
-    account.orders = [...orders, key].slice(-maxOrders)
-  }
+  if (result.response !== null && result.response !== false) noteOrder(account, key)
   return result
 }
 

@@ -5,7 +5,7 @@ import type { AccountFacts, TopicFacts } from './admin-views.ts'
 import type { ClaimRequest, LastEpoch } from './claim-request.ts'
 import type { CodeRequest, RightCode } from './proved-addresses.ts'
 import type { OwnColumns, ShownColumns } from './columns.ts'
-import type { AuthLevel, SessionId, UserCard } from './command.ts'
+import type { AuthLevel, Keyed, SessionId, UserCard } from './command.ts'
 import type { AppKey, AppKeyRequest } from './app-keys.ts'
 import type { AuditEntry } from './audit.ts'
 import type { RestoreRequest } from './bring-back.ts'
@@ -142,8 +142,8 @@ export type EntityRequest =
     }
   | EraseTraces
   | ({ readonly kind: 'close-topic'; readonly admin: string } & Forcible)
-  /** Group: an administrator makes a member its owner. → boolean | 'no-member' */
-  | { readonly kind: 'give-topic'; readonly to: UserId; readonly admin: string }
+  /** Group: an administrator makes a member its owner. Owners up to 0.3.29 ignore the key. → boolean | 'no-member' */
+  | ({ readonly kind: 'give-topic'; readonly to: UserId; readonly admin: string } & Keyed)
   /** Audit log: adds an entry. → true */
   | { readonly kind: 'audit-add'; readonly entry: AuditEntry }
   /** Audit log: the newest entries `below` a number. If that is 0, or the owner is of 0.3.9: behind `skip`. → AuditEntry[], which the owner reads when the log has said its length */

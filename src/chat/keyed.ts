@@ -1,7 +1,9 @@
 import { sometimes } from '../assert.ts'
+import type { UserId } from '../ids/user-id.ts'
 import type { Command } from './command.ts'
 import { replies } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
+import type { TopicState } from './topic-state.ts'
 import type { Turn } from './turn.ts'
 
 /**
@@ -23,5 +25,9 @@ export function noteDone({ s, actor, env, d }: Turn, command: Command): void {
   if (!('key' in command) || command.key === undefined) return
   const [first] = d.parts
   if (first?.kind !== 'ctrl' || first.code >= 300 || !s.live) return
-  s.producers.add(actor.uid, command.key, 1, Math.max(1, s.head.seq), 0, env.now)
+  noteKey(s, actor.uid, command.key, env.now)
+}
+
+export function noteKey(s: TopicState, uid: UserId, key: string, now: number): void {
+  s.producers.add(uid, key, 1, Math.max(1, s.head.seq), 0, now)
 }

@@ -6,6 +6,7 @@ import { J, P, R, W } from './access-mode.ts'
 import type { Actor } from './command.ts'
 import { lessUnread, shownTo, withEdits } from './delete-messages.ts'
 import type { EntityResult, Env } from './entity.ts'
+import { noteKey } from './keyed.ts'
 import { isNobody } from './open-group.ts'
 import { appoint } from './ownership.ts'
 import { draft, respond } from './replies.ts'
@@ -76,15 +77,17 @@ function eraseTraces(s: TopicState, { uid, below, admin }: EraseTraces, env: Env
 /** A member becomes the owner, whoever was it before. */
 function give(
   s: TopicState,
-  { to, admin }: Extract<TopicOrder, { kind: 'give-topic' }>,
+  { to, admin, key }: Extract<TopicOrder, { kind: 'give-topic' }>,
   env: Env,
 ): EntityResult {
+  if (key !== undefined && s.producers.look(to, key, 1).kind === 'known') return respond(true)
   const member = s.kind === 'grp' ? s.members.subscribed(to) : undefined
   const isFit = member !== undefined && !member.reader && (member.mode & J) !== 0
   if (!isFit || s.description.suspended.includes(to)) return respond('no-member')
   if (s.description.owner === to) return respond(false)
   const d = draft()
   appoint({ s, actor: { ...nobody, uid: to }, env, d }, member)
+  if (key !== undefined) noteKey(s, to, key, env.now)
   const note = audited(env, admin, 'give topic', s.name, to)
   return { response: true, events: d.events, outbox: [...d.outbox, note] }
 }

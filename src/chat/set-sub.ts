@@ -59,6 +59,7 @@ function setOther(
   if (refusal !== null) return refusal
   if (asked !== undefined && !isAdmin(caller.mode)) return replies.denied
   if (s.kind === 'p2p') return setPeer(t, user, asked)
+  if (command.onlyNew === true && s.members.get(user) !== undefined) return replies.notModified
   const target = targetOf(t, user)
   const isOwner = s.description.owner === caller.uid
   if (!isOwner && isBeyond(caller, asked, target?.given ?? 0)) return replies.denied

@@ -61,7 +61,7 @@ export interface Account extends DescColumns {
   needs?: readonly string[]
   /** The user wants to be forgotten: older backups must not have them either (backup/erase.ts). */
   erased?: true
-  /** Keys of the latest requests of administrators that were carried out (Repeatable). */
+  /** Keys of the latest requests of administrators and programs that were carried out (Repeatable, Keyed). */
   orders?: readonly string[]
   /** The epoch of the user's claims of unique tags. Missing: 0, none was given up yet. */
   epoch?: number

@@ -29,6 +29,8 @@ export const maxCardTopics = 16_384
 export const maxStateTopics = 65_536
 /** A user with more topics must wait with a new card while the partition has much to tell. */
 const fewTopics = 16
+/** Requests that an account remembers, in case they are repeated. Above: the first is forgotten. */
+const maxOrders = 4
 
 /** A command on `me` that is being evaluated. */
 export interface MeTurn {
@@ -43,6 +45,9 @@ export interface MeTurn {
 /** `{set me}`: each part has its own answer (protocol.md 5.7). */
 export function setMe(t: MeTurn, command: SetCommand): void {
   const { actor, account, d } = t
+  const { key } = command
+  if (key !== undefined && account.orders?.includes(key) === true)
+    return void d.parts.push(replies.ok)
   if (account.state === 'susp' && actor.level !== 'root') return void d.parts.push(replies.denied)
   const tags = command.tags === undefined ? undefined : decideTags(t, command)
   if (d.claims !== undefined) return void d.parts.push(replies.duplicate)
@@ -52,6 +57,12 @@ export function setMe(t: MeTurn, command: SetCommand): void {
   if (command.aux !== undefined) d.parts.push(actor.attached ? replies.notAllowed : replies.denied)
   if (command.react !== undefined) d.parts.push(replies.notAllowed)
   if (d.parts.length === 0) d.parts.push(malformedReply('say what to set: desc, sub or tags'))
+  if (key !== undefined && d.parts[0] === replies.ok) noteOrder(account, key)
+}
+
+/** Only for a request that has changed the account, so that its row is written. */
+export function noteOrder(account: Account, key: string): void {
+  account.orders = [...(account.orders ?? []), key].slice(-maxOrders)
 }
 
 /** Returns true if `want` has changed. J always stays, because users cannot leave themselves. */

@@ -1,0 +1,67 @@
+import { expect, test } from 'vitest'
+import { Unanswered } from '../../src/edge/topics.ts'
+import { Scene } from '../conformance/topic.ts'
+import { Apis } from '../topic/drawn-programs.ts'
+import { whenDone } from '../topic/operator.ts'
+
+/** No answer is kept under its key, so a repetition does what an attempt does that comes late. */
+async function shop() {
+  const { world } = await Scene.make({ nodes: 3, owner: 1, place: () => 1 }, 1)
+  const { hub } = world.node(1)
+  const order = hub.order.bind(hub)
+  hub.order = async (...it) =>
+    it[1].kind === 'key-end' ? new Unanswered('no-owner') : order(...it)
+  const apis = new Apis(world)
+  const call = (line: string, body = {}, key?: string) =>
+    whenDone(world, apis.call(1, line, body, key))
+  const make = async (externalId: string) => (await call('POST /v1/users', { externalId })).user
+  const [ann, ben] = [await make('shop:ann'), await make('shop:ben')]
+  /** → what repeats the call. */
+  const first = async (line: string, body = {}) => {
+    const answer = await call(line, body, line)
+    return { ...answer, repeat: () => call(line, body, line) }
+  }
+  return { world, hub, call, make, first, ann, ben }
+}
+
+test('a deletion that is repeated spares the next user of that name', async () => {
+  const { call, make, first } = await shop()
+  const { repeat } = await first('DELETE /v1/users/shop:ann')
+  const user = await make('shop:ann')
+  await repeat()
+  expect(await call('GET /v1/users/shop:ann')).toMatchObject({ user, state: 'ok' })
+})
+
+test('the repeated creation of a group does not bring back who was removed', async () => {
+  const { call, first, ann, ben } = await shop()
+  const { topic, repeat } = await first('POST /v1/groups', { owner: ann, members: [ben] })
+  await call(`DELETE /v1/groups/${topic}/members/${ben}`)
+  expect(await repeat()).toEqual({ topic })
+  expect((await call(`GET /v1/groups/${topic}`)).members).toEqual([ann])
+})
+
+test('a group is given once', async () => {
+  const { call, first, ann, ben } = await shop()
+  const { topic } = await call('POST /v1/groups', { owner: ann, members: [ben] })
+  const { repeat } = await first(`PUT /v1/groups/${topic}/owner/${ben}`)
+  await call(`PUT /v1/groups/${topic}/owner/${ann}`)
+  expect(await repeat()).toEqual({ changed: true })
+  expect((await call(`GET /v1/groups/${topic}`)).owner).toBe(ann)
+})
+
+test('a card is changed once', async () => {
+  const { call, first, ann } = await shop()
+  const { repeat } = await first(`PATCH /v1/users/${ann}`, { public: { fn: 'old' } })
+  await call(`PATCH /v1/users/${ann}`, { public: { fn: 'new' } })
+  expect(await repeat()).toEqual({ changed: true })
+  expect((await call(`GET /v1/users/${ann}`)).public).toEqual({ fn: 'new' })
+})
+
+test('a new user is there with the answer, also while facts between partitions are late', async () => {
+  const { hub, call, make } = await shop()
+  hub.carry = () => {}
+  for (const name of ['shop:1', 'shop:2']) {
+    const user = await make(name)
+    expect(await call(`POST /v1/users/${name}/tokens`)).toMatchObject({ user })
+  }
+})
