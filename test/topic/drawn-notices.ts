@@ -43,6 +43,7 @@ class Notices implements Story {
   readonly #world: World
   readonly #dice: Dice
   readonly #uids: readonly UserId[]
+  readonly #phones: readonly string[]
   readonly #talk: Talk
   readonly #outside: Outside
   readonly #underWay = new Set<Stay>()
@@ -57,11 +58,13 @@ class Notices implements Story {
     this.#world = world
     this.#dice = dice
     this.#uids = uids
-    this.entities = [topic, topic, topic, ...uids, deviceName('one'), deviceName('two')]
+    const way = dice.pick(['push', 'web'] as const)
+    this.#phones = ['one', 'two'].map((it) => (way === 'web' ? `https://push.example/${it}` : it))
+    this.entities = [topic, topic, topic, ...uids, ...this.#phones.map(deviceName)]
     this.#talk = new Talk(world, dice, topic, uids)
-    this.#outside = new Outside(world, dice, 'push', (it) => this.#judge(it))
-    this.#logIn('one', uids[1]!, 1, 1)
-    this.#logIn('two', uids.at(-1)!, 1, 1)
+    this.#outside = new Outside(world, dice, way, (it) => this.#judge(it))
+    this.#logIn(this.#phones[0]!, uids[1]!, 1, 1)
+    this.#logIn(this.#phones[1]!, uids.at(-1)!, 1, 1)
   }
 
   get #now(): number {
@@ -89,7 +92,7 @@ class Notices implements Story {
     const dice = this.#dice
     if (dice.chance(60)) return this.#talk.moves()
     if (dice.chance(25)) return this.#outside.moves()
-    const [phone, node] = [dice.pick(['one', 'two']), 1 + dice.below(3)]
+    const [phone, node] = [dice.pick(this.#phones), 1 + dice.below(3)]
     const uid = dice.pick([...this.#uids, ...this.#uids.slice(1)])
     const { hub } = this.#world.node(node)
     const ask = async (): Promise<void> => {
@@ -196,7 +199,10 @@ class Notices implements Story {
     const last = said.findLast(({ goneAt }) => goneAt === Infinity)
     if (last === undefined || visitors.has(uid)) return
     if (last !== said.at(-1) && last.term !== this.#world.groupOf(topic).term) return
-    if (last.at <= Math.max(this.#since, registeredAt, rights.get(uid)!.since)) return
+    if (
+      last.at <= Math.max(this.#since, this.#outside.forgotAt, registeredAt, rights.get(uid)!.since)
+    )
+      return
     if ((this.#heard.get(`${phone} ${uid}`) ?? 0) >= last.seq) return
     const card = await truthOf<UserCard | null>(this.#world, uid, { kind: 'card' })
     const row = await truthOf<MeRow | null>(this.#world, topic, { kind: 'row', uid })

@@ -11,6 +11,7 @@ import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { group } from '../conformance/topic.ts'
 import type { Dice } from './chaos-time.ts'
+import { Belongings } from './drawn-belongings.ts'
 import { App, pass, truthOf } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
 import { Operator, Stopped, backUp, promisesGoOn, whenDone } from './operator.ts'
@@ -39,6 +40,7 @@ class Orders implements Story {
   readonly #topics: readonly TopicName[]
   readonly #apps: App[]
   readonly #backups: Backup[]
+  readonly #belongings: Belongings
   /** Whose erasure has begun, and whose is done. */
   readonly #erasing = new Set<UserId>()
   readonly #erased = new Set<UserId>()
@@ -53,11 +55,18 @@ class Orders implements Story {
   #gaps: string | undefined
   #count = 0
 
-  constructor(world: World, dice: Dice, uids: readonly UserId[], backup: Backup) {
+  constructor(
+    world: World,
+    dice: Dice,
+    uids: readonly UserId[],
+    backup: Backup,
+    belongings: Belongings,
+  ) {
     this.#world = world
     this.#dice = dice
     this.#uids = uids
     this.#backups = [backup]
+    this.#belongings = belongings
     this.#topics = [group, ...uids.slice(1).map((uid) => p2pName(uids[0]!, uid))]
     this.#apps = uids.map((uid) => this.#begin(uid, 1))
     const names = [...logins.map(loginNameOf), ...aliases.map((alias) => `nam:${alias}`)]
@@ -81,11 +90,13 @@ class Orders implements Story {
     const tags = dice.chance(70) ? [dice.pick(aliases)] : []
     const tag = ask(`tags ${tags.join()}`, { kind: 'set', tags })
     if (topic === meTopic(app.uid)) return [tag]
-    const write: Move = [`${app.sid} writes`, () => app.publish(topic, `${++this.#count}`)]
+    const write = ask('writes in', this.#belongings.message(app.uid, ++this.#count))
+    const react = ask('reacts in', { kind: 'set', react: { seq: 1 + dice.below(2), val: '👍' } })
     const user = dice.pick(this.#uids.filter((uid) => uid !== app.uid))
     return [
       write,
       write,
+      react,
       ask('deletes', { kind: 'del', what: 'topic', hard: true }),
       ask(`silences ${this.#short(user)} in`, {
         kind: 'set',
@@ -143,7 +154,8 @@ class Orders implements Story {
 
   #erase(uid: UserId): void {
     this.#erasing.add(uid)
-    this.#command((by) => by.erase(uid, [group]).then(() => this.#erased.add(uid)))
+    const files = this.#belongings.filesOf(uid)
+    this.#command((by) => by.erase(uid, [group], files).then(() => this.#erased.add(uid)))
   }
 
   /** Who was erased during a restore is erased again: if it says so, or if it is broken off. */
@@ -218,6 +230,7 @@ class Orders implements Story {
       ...(await this.#unfinished(facts, isGroupSame)),
     ]
     if (this.#dice.chance(30)) this.#backups.push(await backUp(this.#world))
+    await this.#belongings.prepare(this.#uids.filter((it) => facts.users.get(it)!.state === 'ok'))
     return found
   }
 
@@ -284,8 +297,9 @@ class Orders implements Story {
     return found
   }
 
-  async #wrongMessages({ topics }: Facts): Promise<string[]> {
+  async #wrongMessages({ users, topics }: Facts): Promise<string[]> {
     const { people } = new Operator(this.#world, 1)
+    const texts: string[] = []
     const found: string[] = []
     for (const topic of topics.keys()) {
       const page = await whenDone(this.#world, people.messages(topic, { since: 1 }, admin))
@@ -296,9 +310,10 @@ class Orders implements Story {
         const text = JSON.stringify(content)
         if ((this.#texts.get(place) ?? text) !== text) found.push(`another text: ${place}`)
         this.#texts.set(place, text)
+        texts.push(text)
       }
     }
-    return found
+    return [...found, ...(await this.#belongings.wrongs(users, texts))]
   }
 
   /** A restore that has said "done" leaves nothing to do for `--resume`. */
@@ -337,10 +352,18 @@ export const orders: Tell = async ({ world, uids, clients }, dice) => {
     for (const topic of [group, chat]) client.publish(topic, `first of ${i}`)
   }
   await pass(world, 200)
+  const belongings = new Belongings(world, dice)
+  await belongings.prepare(uids)
+  for (const [i, client] of clients.entries())
+    for (const topic of [group, p2pName(uids[0]!, uids[i || 1]!)]) {
+      client.send(topic, belongings.message(client.uid, -(2 * i + Number(topic === group) + 1)))
+      client.send(topic, { kind: 'set', react: { seq: 1, val: '👍' } })
+    }
+  await pass(world, 200)
   for (const client of clients) client.gone()
   for (const partition of world.groups.slice(1)) partition.elect(1 + dice.below(3))
   await pass(world, 0)
   const settle = world.settle.bind(world)
   world.settle = (ms) => settle(ms).then(promisesGoOn)
-  return new Orders(world, dice, uids, await backUp(world))
+  return new Orders(world, dice, uids, await backUp(world), belongings)
 }

@@ -7,6 +7,9 @@ import { HttpSender } from '../../src/hooks/http-sender.ts'
 import type { HttpAnswer } from '../../src/hooks/http-sender.ts'
 import { deliverySideOf } from '../../src/node/delivery-side.ts'
 import type { DeliverySide, DeliverySideDeps } from '../../src/node/delivery-side.ts'
+import { Courier } from '../../src/partition/courier.ts'
+import { sentOf } from '../../src/push/push-way.ts'
+import { WebPush } from '../../src/push/web-push.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Dice } from './chaos-time.ts'
 import { pass } from './drawn-links.ts'
@@ -22,36 +25,57 @@ export interface Outward {
   readonly isTaken: boolean
 }
 
+/** `web`: push to servers that users have named. */
+type Way = 'hooks' | 'push' | 'web'
+
 const secret = `whsec_${'A'.repeat(43)}=`
 const moods = ['well', 'slow', 'down', 'down', 'moody', 'mute'] as const
 /** Longer than the longest pauses of a sender together, ms. */
 const patienceMs = 200_000
+const parkedMs = 130_000
 
 /** Hooks or push as each node wires them, and the program of the operator that gets their requests. */
 export class Outside {
   readonly #world: World
   readonly #dice: Dice
-  readonly #option: 'hooks' | 'push'
+  readonly #option: Way
   readonly #sides = new Map<number, { side: DeliverySide; hearers: readonly unknown[] }>()
   readonly #errors: string[] = []
   #mood: (typeof moods)[number]
+  /** When a node has last forgotten the notices that it had parked. */
+  forgotAt = 0
 
-  constructor(world: World, dice: Dice, option: 'hooks' | 'push', hear: (it: Outward) => void) {
+  constructor(world: World, dice: Dice, option: Way, hear: (it: Outward) => void) {
     this.#world = world
     this.#dice = dice
     this.#option = option
     this.#mood = dice.pick(moods)
     const post = vi.spyOn(HttpSender.prototype, 'post').mockClear()
     onTestFinished(() => post.mockRestore())
-    post.mockImplementation(async (_url, { headers, body }): Promise<HttpAnswer> => {
+    const answer = async (request: Omit<Outward, 'isTaken'>): Promise<HttpAnswer> => {
       const mood = this.#mood === 'moody' ? dice.pick(moods) : this.#mood
       const isTaken = mood !== 'down'
-      hear({ ...JSON.parse(String(body)), id: headers['webhook-id'], isTaken })
+      hear({ ...request, isTaken })
       const ms = mood === 'slow' || mood === 'mute' ? dice.pick([300, 3_000, 9_000]) : 1
       await new Promise<void>((resolve) => world.time.after(ms, resolve))
       if (mood === 'mute') throw new Error('no answer')
       return { status: isTaken ? 200 : 503, retryAfterMs: null, body: '' }
-    })
+    }
+    post.mockImplementation((_url, { headers, body }) =>
+      answer({ ...JSON.parse(String(body)), id: headers['webhook-id'] }),
+    )
+    // Nothing is encrypted, and each notice that waits is in the way of others.
+    const isWeb = option === 'web'
+    const spies = [
+      vi.spyOn(WebPush.prototype, 'takes').mockReturnValue(true),
+      vi.spyOn(Courier.prototype, 'isHeldUp', 'get').mockReturnValue(isWeb),
+      vi
+        .spyOn(WebPush.prototype, 'send')
+        .mockImplementation((user, device, notice) =>
+          answer({ id: '', type: '', data: { user, device, notice } }).then(sentOf),
+        ),
+    ]
+    onTestFinished(() => spies.forEach((spy) => spy.mockRestore()))
     for (const { index } of world.nodes) this.#start(index)
   }
 
@@ -67,6 +91,7 @@ export class Outside {
     const before = this.#mood
     this.#mood = 'well'
     for (let ms = 0; ms < patienceMs && this.#waiting > 0; ms += 500) await pass(this.#world, 500)
+    if (this.#option === 'web') await pass(this.#world, parkedMs)
     if (this.#waiting > 0) this.#errors.push('deliveries wait for ever')
     this.#mood = before
     return true
@@ -94,11 +119,12 @@ export class Outside {
     overhearers.splice(0, Infinity, ...others)
     const folder = mkdtempSync(join(tmpdir(), 'flotilla-outside-'))
     const path = join(folder, 'settings.json')
-    const part = this.#option === 'hooks' ? 'after' : 'webhook'
+    const part = { hooks: 'after', push: 'webhook', web: 'web' }[this.#option]
     const settings = { [part]: { url: 'http://127.0.0.1/', secret } }
+    const option = this.#option === 'hooks' ? 'hooks' : 'push'
     writeFileSync(path, JSON.stringify(settings), { mode: 0o600 })
     const times = { 'idle-timeout-ms': 2_000, 'presence-grace-ms': 1_000, 'delivery-keep-s': 1e6 }
-    const options = { hooks: '', push: '', [this.#option]: path, 'delivery-keep-bytes': 1e9 }
+    const options = { hooks: '', push: '', [option]: path, 'delivery-keep-bytes': 1e9 }
     const error = (facts: object, says: string) =>
       void this.#errors.push(`${says}: ${JSON.stringify(facts)}`)
     const logger = { ...silentLogger, error, child: () => logger }
@@ -120,5 +146,6 @@ export class Outside {
     outside.deliveries = side.options
     for (const group of world.groups) if (group.lead === index) group.elect(index)
     before?.close()
+    if (this.#option === 'web') this.forgotAt = world.time.now()
   }
 }

@@ -185,14 +185,19 @@ export class GoimLine {
   readonly shown: string[] = []
   /** When its first frame was answered. Null: not yet. */
   readyAt: number | null = null
+  /** What it has sent, and the answers so far in their order: the sequence of each, and 0 or the code of its refusal. */
+  readonly sent: string[] = []
+  readonly answers: (readonly [sequence: number, code: number])[] = []
   readonly #client: TranslatedClient
 
   constructor(gate: Gate, uid: UserId, room: string) {
     const reader = new GoimFrameReader()
     this.#client = gate.connect(gate.goim, (bytes) => {
-      for (const { operation, body } of reader.take(bytes)!) {
+      for (const { operation, sequence, body } of reader.take(bytes)!) {
         if (operation === goimOperations.authAnswer) this.readyAt = gate.now
         if (operation === goimOperations.message) this.shown.push(body.toString())
+        if (operation === goimOperations.send)
+          this.answers.push([sequence, body.length === 0 ? 0 : JSON.parse(body.toString()).code])
       }
     })
     const auth = { token: gate.tokenOf(uid), room_id: room, accepts: [goimOperations.message] }
@@ -204,6 +209,26 @@ export class GoimLine {
 
   get isOpen(): boolean {
     return this.#client.isOpen
+  }
+
+  send(text: string): void {
+    const frame = { sequence: this.sent.push(text) - 1, body: Buffer.from(text) }
+    this.#client.heard(writeFrame({ version: 1, operation: goimOperations.send, ...frame }))
+  }
+
+  /** `stored`: the texts of all messages, those of the room in their order. */
+  wrongs(stored: readonly string[]): string[] {
+    const { shown, sent, answers } = this
+    const wrongs = new Set(shown).size < shown.length ? ['goim shows one twice'] : []
+    if (shown.some((text) => sent.includes(text))) wrongs.push('goim shows its own')
+    if (this.isOpen && answers.length < sent.length) wrongs.push('goim waits for an answer')
+    const own = stored.filter((text) => sent.includes(text))
+    if (own.join() !== sent.filter((text) => own.includes(text)).join())
+      wrongs.push(`goim has stored ${own.join()}`)
+    for (const [at, [sequence, code]] of answers.entries())
+      if (sequence !== at || (code < 500 && own.includes(sent[at]!) !== (code === 0)))
+        wrongs.push(`goim is answered ${code} for ${sent[at]}`)
+    return wrongs
   }
 
   cut(): void {

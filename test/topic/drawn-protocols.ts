@@ -97,6 +97,8 @@ class Protocols implements Story {
   moves(): Move[] {
     const dice = this.#dice
     if (this.#hasGoim && dice.chance(8)) return [['goim comes', () => this.#comeByGoim()]]
+    const [goim, text] = [this.#goims.at(-1), `g${this.#count++}`]
+    if (goim?.isOpen && dice.chance(20)) return [[`goim writes ${text}`, () => goim.send(text)]]
     return dice.chance(50) ? this.#ofPhone(dice.pick(this.#phones)) : this.#ofApp()
   }
 
@@ -284,9 +286,8 @@ class Protocols implements Story {
         ? []
         : [`${text} was answered ${id} and is [${ids.join()}]`]
     })
-    const shown = this.#goims.map((line) => line.shown)
-    if (shown.some((all) => new Set(all).size < all.length)) wrongs.push('goim shows one twice')
-    return wrongs
+    const texts = this.#stored.map(({ text }) => text)
+    return [...wrongs, ...this.#goims.flatMap((line) => line.wrongs(texts))]
   }
 
   #wrongTexts({ name, uid, lines }: Phone): string[] {

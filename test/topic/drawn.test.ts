@@ -3,6 +3,8 @@ import { calls } from './drawn-calls.ts'
 import { deletions } from './drawn-deletions.ts'
 import { events } from './drawn-events.ts'
 import { fates } from './drawn-fates.ts'
+import { invitations } from './drawn-invitations.ts'
+import { keys } from './drawn-keys.ts'
 import { playDrawn } from './drawn-links.ts'
 import { later } from './drawn-later.ts'
 import { lists, listsWithFates } from './drawn-lists.ts'
@@ -12,7 +14,9 @@ import { names } from './drawn-names.ts'
 import { notices } from './drawn-notices.ts'
 import { orders } from './drawn-orders.ts'
 import { presence } from './drawn-presence.ts'
+import { programs } from './drawn-programs.ts'
 import { protocols } from './drawn-protocols.ts'
+import { verdicts } from './drawn-verdicts.ts'
 
 /** `CHAOS_SEEDS=a-b` plays other seeds. With even ones the clocks of the nodes differ. */
 const [first = 1, last = 4] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
@@ -23,6 +27,8 @@ test.for(
     deletions,
     events,
     fates,
+    invitations,
+    keys,
     later,
     lists,
     listsWithFates,
@@ -32,7 +38,9 @@ test.for(
     notices,
     orders,
     presence,
+    programs,
     protocols,
+    verdicts,
   }),
 )('in any order of links all ends well: %s', { timeout: 600_000 }, async ([, story]) => {
   for (let seed = first; seed <= last; seed++)

@@ -1,10 +1,13 @@
 import type { AdminAnswer } from '../../src/admin/administration.ts'
+import { orderFrom } from '../../src/admin/order-from.ts'
 import { People } from '../../src/admin/people.ts'
-import { rowsIn, topicRowOf } from '../../src/backup/row-facts.ts'
+import { fileIn, rowsIn, topicRowOf } from '../../src/backup/row-facts.ts'
 import { BackupUnusable } from '../../src/backup/seal.ts'
 import { SingleRestore } from '../../src/backup/single.ts'
 import type { RunningCluster, SingleRestored } from '../../src/backup/single.ts'
 import type { AccountFacts } from '../../src/chat/admin-views.ts'
+import type { Topics } from '../../src/edge/topics.ts'
+import type { FileId } from '../../src/ids/file-id.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
@@ -58,12 +61,14 @@ const loginIn = (body: Uint8Array) =>
 /** The commands of the command line at one node, without HTTP. Each rejects with {@link Stopped}. */
 export class Operator {
   readonly people: People
+  readonly #topics: Pick<Topics, 'order'>
 
   /** `step` runs before each order to an entity. It may wait, or break the command off. */
   constructor(world: World, node: number, step: () => Promise<void> = async () => {}) {
     const { hub } = world.node(node)
     const order: typeof hub.order = (...args) => step().then(() => hub.order(...args))
-    const deps = { topics: { order }, inspection: hub.inspection, clock: world.time }
+    this.#topics = { order }
+    const deps = { topics: this.#topics, inspection: hub.inspection, clock: world.time }
     this.people = new People(deps as never)
   }
 
@@ -75,8 +80,8 @@ export class Operator {
     return this.#restore(backup, (it) => it.user(uid, isResumed))
   }
 
-  /** The steps of src/cli/commands/erase-user.ts. `groups`: all that there can be. */
-  async erase(uid: UserId, groups: readonly TopicName[]): Promise<void> {
+  /** The steps of src/cli/commands/erase-user.ts. `groups`, `files`: all that there can be. */
+  async erase(uid: UserId, groups: readonly TopicName[], files: readonly FileId[]): Promise<void> {
     const { people } = this
     const read = async (): Promise<AccountFacts> => valueOf(await people.account(uid))
     if ((await read()).state === 'ok') valueOf(await people.setState(uid, 'susp', { admin }))
@@ -85,6 +90,8 @@ export class Operator {
     const written = new Set([...topics, ...leftTopics, ...unlisted])
     for (const topic of written) await this.removeAllOf(topic, uid)
     if (!erased) valueOf(await people.deleteUser(uid, true, { admin }))
+    for (const file of files)
+      valueOf(await orderFrom(this.#topics, file, { kind: 'file-delete', admin }))
     for (const topic of written) {
       const found = await people.topic(topic)
       if (!found.ok && found.error === 'no-such-topic') continue
@@ -102,7 +109,11 @@ export class Operator {
   }
 
   async #restore<T>({ at, chunks }: Backup, run: (it: SingleRestore) => Promise<T>): Promise<T> {
-    const manifest = { at, partitions: chunks.map((_, i) => [i]), files: [] } as never
+    const files = chunks
+      .flatMap((chunk) => rowsIn(chunk).flatMap((row) => fileIn(row) ?? []))
+      .map(({ id, uid, facts }) => ({ id, uid, ...facts, chunks: [] }))
+    const partitions = chunks.map((_, i) => [i])
+    const manifest = { at, partitions, files, areFilesChecked: true } as never
     const from = { get: async (i: number) => chunks[i] } as never
     try {
       return await run(
@@ -116,7 +127,7 @@ export class Operator {
   #cluster(): RunningCluster {
     const { people } = this
     const to = people.restorations
-    const cluster: Omit<RunningCluster, 'hasFile' | 'file'> = {
+    return {
       async madeAt(topic) {
         const found = await people.topic(topic)
         return !found.ok && found.error === 'no-such-topic' ? null : valueOf(found).created
@@ -133,7 +144,9 @@ export class Operator {
         void valueOf(await to.account(uid, rowsOf(rows), loginIn(rows), admin)),
       resumeAccount: async (uid, rows) =>
         valueOf(await to.resumeAccount(uid, rowsOf(rows), loginIn(rows))),
+      hasFile: async ({ id, uid }) => valueOf(await to.hasFile(id, uid as UserId)),
+      file: async ({ id, uid, size, type, hash, at = 0 }) =>
+        void valueOf(await to.file(id, { size, type, hash, at }, uid as UserId)),
     }
-    return cluster as RunningCluster
   }
 }
