@@ -1,5 +1,5 @@
 import { modeText } from '../../src/chat/access-mode.ts'
-import type { EntityRequest, MeRow } from '../../src/chat/ask.ts'
+import type { MeRow } from '../../src/chat/ask.ts'
 import type { UserCard } from '../../src/chat/command.ts'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
@@ -10,6 +10,7 @@ import { pass, truthOf } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
 import { Outside } from './drawn-outside.ts'
 import type { Outward } from './drawn-outside.ts'
+import { administering } from './drawn-people.ts'
 import { Talk } from './drawn-talk.ts'
 import type { World } from './world.ts'
 
@@ -52,19 +53,12 @@ class Events implements Story {
     const [dice, world] = [this.#dice, this.#world]
     if (dice.chance(70)) return this.#talk.moves()
     if (dice.chance(55)) return this.#outside.moves()
-    const [uid, { hub }] = [dice.pick(this.#uids), dice.pick(world.nodes)]
-    const order = (what: string, entity: string, request: EntityRequest): Move => [
-      `${what} ${uid}`,
-      () => void hub.order(entity, request),
-    ]
-    if (dice.chance(5)) return [order('delete', uid, { kind: 'close', admin: 'root' })]
     const { topic } = this.#talk
+    const { close, resume, suspend, give } = administering(world, dice, this.#uids, topic)
+    if (dice.chance(5)) return [close]
     const { id, lead } = world.groupOf(topic)
     const since = world.time.now() - dice.pick([1_000, 20_000])
     const replay = () => void world.node(lead).partition(id).deliveries?.replay(since)
-    const resume = order('resume', uid, { kind: 'set-state', state: 'ok' })
-    const suspend = order('suspend', uid, { kind: 'set-state', state: 'susp' })
-    const give = order('give it to', topic, { kind: 'give-topic', to: uid, admin: 'root' })
     return [resume, resume, resume, suspend, give, ['replay', replay], ['replay', replay]]
   }
 

@@ -1,6 +1,6 @@
 import { J, O, P, R, W } from '../../src/chat/access-mode.ts'
 import type { TopicFacts } from '../../src/chat/admin-views.ts'
-import type { EntityRequest, MeRow } from '../../src/chat/ask.ts'
+import type { MeRow } from '../../src/chat/ask.ts'
 import type { Command, UserCard } from '../../src/chat/command.ts'
 import type { TopicEvent } from '../../src/chat/event.ts'
 import { kindOf, meTopic, nobodyOf, p2pName } from '../../src/ids/topic-name.ts'
@@ -13,6 +13,7 @@ import { Truth } from './chaos-oracle.ts'
 import type { Dice } from './chaos-time.ts'
 import { App, pass, truthOf } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
+import { administering, loggingIn } from './drawn-people.ts'
 import type { World } from './world.ts'
 
 const open = 'live://1000'
@@ -109,7 +110,7 @@ class Fates implements Story {
     if (dice.chance(12)) return this.#orders()
     const at = dice.below(this.#apps.length)
     const app = this.#apps[at]!
-    if (app.hasEnded) return [[`${app.sid} logs in again`, () => void this.#logIn(at)]]
+    if (app.hasEnded) return [loggingIn(this.#world, this.#apps, at, (...it) => this.#begin(...it))]
     const ask = (what: string, command: Command, where = topic): Move => [
       `${app.sid} ${what}`,
       () => app.request(where, command),
@@ -179,29 +180,14 @@ class Fates implements Story {
   /** What administrators do. */
   #orders(): Move[] {
     const [dice, topic] = [this.#dice, this.#topic]
-    const [uid, node] = [dice.pick(this.#uids), 1 + dice.below(3)]
-    const order = (what: string, entity: string, request: EntityRequest): Move => [
-      `${what} ${uid} at ${node}`,
-      () => void this.#world.node(node).hub.order(entity, request),
-    ]
-    if (dice.chance(6)) return [order('delete', uid, { kind: 'close', admin: 'root' })]
-    const resume = order('resume', uid, { kind: 'set-state', state: 'ok' })
-    const suspend = order('suspend', uid, { kind: 'set-state', state: 'susp' })
-    const give = order('give it to', topic, { kind: 'give-topic', to: uid, admin: 'root' })
+    const { close, resume, suspend, give } = administering(this.#world, dice, this.#uids, topic)
+    if (dice.chance(6)) return [close]
     return [resume, resume, resume, suspend, ...(kindOf(topic) === 'grp' ? [give, give] : [])]
   }
 
   #begin(uid: UserId, serial = 1): Witness {
     const name = `${'abc'[this.#uids.indexOf(uid)]}${this.#count++}`
     return new Witness(this.#world, 1 + this.#dice.below(3), uid, name, serial)
-  }
-
-  async #logIn(at: number): Promise<void> {
-    const { uid } = this.#apps[at]!
-    const card = (await this.#world.node(1).hub.ask(uid, { kind: 'card' })) as UserCard | undefined
-    if (card?.state !== 'ok' || !this.#apps[at]!.hasEnded) return
-    const app = this.#begin(uid, card.serial)
-    if (!app.isRefused) this.#apps[at] = app
   }
 
   async #standing(uid: UserId): Promise<Standing> {

@@ -1,12 +1,11 @@
 import { isAdmin, J, W } from '../../src/chat/access-mode.ts'
 import type { TopicFacts } from '../../src/chat/admin-views.ts'
-import type { EntityRequest, MeRow } from '../../src/chat/ask.ts'
+import type { MeRow } from '../../src/chat/ask.ts'
 import type { Command, Json, PubCommand, UserCard } from '../../src/chat/command.ts'
 import { clearMark } from '../../src/chat/json-merge.ts'
 import type { ScheduledMessage } from '../../src/chat/scheduled.ts'
 import { scheduledOf } from '../../src/edge/scheduled.ts'
 import type { ScheduledList } from '../../src/edge/scheduled.ts'
-import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
@@ -17,6 +16,7 @@ import { Annals } from './drawn-annals.ts'
 import { Keeper } from './drawn-keeper.ts'
 import { pass, truthOf } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
+import { administering, upload } from './drawn-people.ts'
 import type { World } from './world.ts'
 
 /** A message for later, and what its author was told. */
@@ -134,14 +134,13 @@ class Later implements Story {
 
   /** What administrators do. */
   #orders(): Move[] {
-    const [uid, node] = [this.#dice.pick(this.#uids), 1 + this.#dice.below(3)]
-    const order = (what: string, request: EntityRequest): Move => [
-      `${what} ${uid} at ${node}`,
-      () => void this.#world.node(node).hub.order(uid, request),
-    ]
-    if (this.#dice.chance(20)) return [order('delete', { kind: 'close', admin: 'root' })]
-    const state = this.#dice.pick(['ok', 'ok', 'susp'] as const)
-    return [order(state, { kind: 'set-state', state })]
+    const { close, resume, suspend } = administering(
+      this.#world,
+      this.#dice,
+      this.#uids,
+      this.#topic,
+    )
+    return this.#dice.chance(20) ? [close] : [resume, resume, suspend]
   }
 
   #begin(uid: UserId, serial = 1): Keeper {
@@ -160,12 +159,7 @@ class Later implements Story {
   async prepare(): Promise<this> {
     const world = this.#world
     for (const uid of this.#uids) {
-      const id = fileIdFromBytes(Uint8Array.from({ length: 16 }, () => this.#dice.below(256)))
-      await truthOf(world, id, { kind: 'file-begin', uid })
-      await truthOf(world, id, {
-        kind: 'file-commit',
-        file: { size: 1, type: '', hash: 'f', at: 1 },
-      })
+      const id = await upload(world, this.#dice, uid)
       this.#uploads.set(uid, id)
       this.#files.set(id, [])
       if (this.#dice.chance(60)) await truthOf(world, uid, { kind: 'set-state', state: 'ok' })

@@ -2,7 +2,7 @@ import type { SingleRestored } from '../../src/backup/single.ts'
 import { O } from '../../src/chat/access-mode.ts'
 import type { AccountFacts, TopicFacts } from '../../src/chat/admin-views.ts'
 import type { EntityRequest, MeRow } from '../../src/chat/ask.ts'
-import type { Command, UserCard } from '../../src/chat/command.ts'
+import type { Command } from '../../src/chat/command.ts'
 import { loginNameOf } from '../../src/chat/name.ts'
 import { newUserDefaults } from '../../src/chat/rights.ts'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
@@ -14,6 +14,7 @@ import type { Dice } from './chaos-time.ts'
 import { Belongings } from './drawn-belongings.ts'
 import { App, pass, truthOf } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
+import { loggingIn } from './drawn-people.ts'
 import { Operator, Stopped, backUp, promisesGoOn, whenDone } from './operator.ts'
 import type { Backup } from './operator.ts'
 import type { World } from './world.ts'
@@ -79,7 +80,7 @@ class Orders implements Story {
     const at = dice.below(this.#apps.length)
     const app = this.#apps[at]!
     if (app.hasEnded && dice.chance(10)) return [[`user${at} is taken`, () => this.#signUp(at)]]
-    if (app.hasEnded) return [[`${app.sid} logs in again`, () => void this.#logIn(at)]]
+    if (app.hasEnded) return [loggingIn(this.#world, this.#apps, at, (...it) => this.#begin(...it))]
     const chats = at === 0 ? this.#topics.slice(1) : [this.#topics[at]!]
     const topic = dice.pick([group, group, dice.pick(chats), meTopic(app.uid)])
     const ask = (what: string, command: Command): Move => [
@@ -199,14 +200,6 @@ class Orders implements Story {
   #begin(uid: UserId, serial: number): App {
     const name = `${this.#short(uid)}${this.#count++}`
     return new App(this.#world, 1 + this.#dice.below(3), uid, name, serial)
-  }
-
-  async #logIn(at: number): Promise<void> {
-    const { uid } = this.#apps[at]!
-    const card = (await this.#world.node(1).hub.ask(uid, { kind: 'card' })) as UserCard | undefined
-    if (card?.state !== 'ok' || !this.#apps[at]!.hasEnded) return
-    const app = this.#begin(uid, card.serial)
-    if (!app.isRefused) this.#apps[at] = app
   }
 
   #short(name: string): string {

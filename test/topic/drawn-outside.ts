@@ -68,7 +68,7 @@ export class Outside {
     const isWeb = option === 'web'
     const spies = [
       vi.spyOn(WebPush.prototype, 'takes').mockReturnValue(true),
-      vi.spyOn(Courier.prototype, 'isHeldUp', 'get').mockReturnValue(isWeb),
+      vi.spyOn(Courier.prototype, 'isHeldUp', 'get').mockClear().mockReturnValue(isWeb),
       vi
         .spyOn(WebPush.prototype, 'send')
         .mockImplementation((user, device, notice) =>

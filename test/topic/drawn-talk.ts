@@ -1,5 +1,5 @@
 import { J, P, R } from '../../src/chat/access-mode.ts'
-import type { Command, UserCard } from '../../src/chat/command.ts'
+import type { Command } from '../../src/chat/command.ts'
 import type { TopicEvent } from '../../src/chat/event.ts'
 import { decodeMember } from '../../src/chat/member.ts'
 import { tables } from '../../src/chat/tables.ts'
@@ -14,6 +14,7 @@ import { Truth } from './chaos-oracle.ts'
 import type { Dice } from './chaos-time.ts'
 import { App } from './drawn-links.ts'
 import type { Move } from './drawn-links.ts'
+import { loggingIn } from './drawn-people.ts'
 import type { World } from './world.ts'
 
 export interface Said {
@@ -69,7 +70,7 @@ export class Talk {
     const [dice, { topic }] = [this.#dice, this]
     const at = dice.chance(75) ? 0 : dice.below(this.apps.length)
     const app = this.apps[at]!
-    if (app.hasEnded) return [[`${app.sid} logs in again`, () => void this.#logIn(at)]]
+    if (app.hasEnded) return [loggingIn(this.#world, this.apps, at, (...it) => this.#begin(...it))]
     const ask = (what: string, command: Command): Move => [
       `${app.sid} ${what}`,
       () => (this.visitors.add(app.uid), app.request(topic, command)),
@@ -103,13 +104,9 @@ export class Talk {
     return kindOf(topic) === 'p2p' ? ofAll : [...ofAll, remove]
   }
 
-  async #logIn(at: number): Promise<void> {
-    const { uid } = this.apps[at]!
-    const card = (await this.#world.node(1).hub.ask(uid, { kind: 'card' })) as UserCard | undefined
-    if (card?.state !== 'ok' || !this.apps[at]!.hasEnded) return
-    const name = `${'abc'[at]}${++this.#count}`
-    const app = new App(this.#world, 1 + this.#dice.below(3), uid, name, card.serial)
-    if (!app.isRefused) this.apps[at] = app
+  #begin(uid: UserId, serial: number): App {
+    const name = `${'abc'[this.apps.findIndex((it) => it.uid === uid)]}${++this.#count}`
+    return new App(this.#world, 1 + this.#dice.below(3), uid, name, serial)
   }
 
   #followRows(effects: readonly Effect[]): void {
