@@ -58,9 +58,10 @@ async function subscribe(call: HttpCall, deps: PushRoutesDeps): Promise<void> {
   const device = deviceIn(body.bytes.toString('utf8'), deps)
   if (device === null) return refuse('malformed')
   const isRemoval = call.request.method === 'DELETE'
+  const topics = despiteClocks(deps.topics, deps.clock)
   const done = await (isRemoval
-    ? deps.topics.order(who.uid, { kind: 'device-remove', id: device.id })
-    : claimDevice(despiteClocks(deps.topics, deps.clock), who, device))
+    ? topics.order(who.uid, { kind: 'device-remove', id: device.id, upTo: device.at })
+    : claimDevice(topics, who, device))
   if (done instanceof Unanswered) return refuse(done.why)
   if (done === 'taken') return refuse(done)
   if (done === null) return refuse('denied') // the account is suspended, or the login was revoked just now
