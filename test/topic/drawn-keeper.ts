@@ -10,6 +10,10 @@ export class Keeper extends App {
   readonly brought = new Map<number, string>()
   aux: any
   isInDoubt = false
+  /** It comes as a reader of the channel, until it is told that it is a member. */
+  asChan = false
+  /** It has learnt as such who has written. */
+  knowsAuthor = false
   answered = (_asked: Command, _code: number): void => {}
   /** With the message that each replaces. */
   readonly #edits = new Map<number, number>()
@@ -28,6 +32,10 @@ export class Keeper extends App {
     this.request(topic, { kind: 'get', query: { what: ['del', 'aux', 'react'], ...since } })
   }
 
+  override request(topic: TopicName, command: Command): void {
+    super.request(topic, command, this.asChan)
+  }
+
   override ease(): void {
     for (const [, frame] of this.kept.splice(0)) this.take(frame, undefined)
     super.ease()
@@ -36,6 +44,7 @@ export class Keeper extends App {
   protected override take({ data, pres, meta, ctrl }: any, asked: Command | undefined): void {
     if (data !== undefined) {
       this.shown.add(data.seq)
+      this.knowsAuthor ||= this.asChan && data.from !== undefined
       if (data.head !== undefined) this.#edits.set(data.seq, Number(data.head.replace.slice(1)))
       this.brought.set(data.seq, reactionsText(data.react))
       this.#last = Math.max(this.#last, data.seq)
@@ -51,6 +60,7 @@ export class Keeper extends App {
     if (asked.kind === 'del' && asked.delseq !== undefined && ctrl.code === 200)
       this.#delete(this.#withEdits(asked.delseq[0]!.low), ctrl.params.del)
     if (asked.kind === 'sub' && ctrl.code >= 500) this.isInDoubt = true
+    if (asked.kind === 'sub' && ctrl.code === 303) this.asChan = false
     this.answered(asked, ctrl.code)
   }
 
@@ -66,7 +76,7 @@ export class Keeper extends App {
   }
 }
 
-function reactionsText(reacts: readonly { val: string; users: string[] }[] = []): string {
-  const each = reacts.flatMap(({ val, users }) => users.map((uid) => uid + val))
+function reactionsText(reacts: readonly { val: string; users?: string[] }[] = []): string {
+  const each = reacts.flatMap(({ val, users = [] }) => users.map((uid) => uid + val))
   return each.sort().join()
 }

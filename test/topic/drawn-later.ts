@@ -7,7 +7,7 @@ import type { ScheduledMessage } from '../../src/chat/scheduled.ts'
 import { scheduledOf } from '../../src/edge/scheduled.ts'
 import type { ScheduledList } from '../../src/edge/scheduled.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
-import { p2pName } from '../../src/ids/topic-name.ts'
+import { grpTopic, kindOf, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { group } from '../conformance/topic.ts'
@@ -18,6 +18,9 @@ import { pass, truthOf } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
 import { administering, upload } from './drawn-people.ts'
 import type { World } from './world.ts'
+
+const channel = grpTopic(77, 99)
+const isGroup = (topic: TopicName): boolean => kindOf(topic) === 'grp'
 
 /** A message for later, and what its author was told. */
 interface Plan {
@@ -81,10 +84,10 @@ class Later implements Story {
     const delseq = [{ low: seq }]
     if (app.uid === this.#uids[0] && dice.chance(40))
       return [ask(`deletes ${seq}`, { kind: 'del', what: 'msg', delseq, hard: true })]
-    if (dice.chance(topic === group ? 2 : 25))
+    if (dice.chance(isGroup(topic) ? 2 : 25))
       return [ask('deletes it', { kind: 'del', what: 'topic', hard: true })]
     const user = dice.pick(this.#uids.filter((uid) => uid !== app.uid))
-    const mode = dice.pick(['JRPAD', 'JRWPAD', 'JRWPAD', topic === group ? 'JRWP' : 'JRWPAD'])
+    const mode = dice.pick(['JRPAD', 'JRWPAD', 'JRWPAD', isGroup(topic) ? 'JRWP' : 'JRWPAD'])
     return [
       set({ keep: dice.pick([0, 60, 60, 60, 90]) }),
       set(dice.pick([{ pins: [seq] }, { write: dice.pick(['admins', clearMark]) }])),
@@ -146,6 +149,7 @@ class Later implements Story {
   #begin(uid: UserId, serial = 1): Keeper {
     const name = `${'abc'[this.#uids.indexOf(uid)]}${this.#count++}`
     const app = new Keeper(this.#world, 1 + this.#dice.below(3), uid, name, serial)
+    app.asChan = this.#topic === channel && uid === this.#uids[2]
     app.answered = (asked, code) => {
       const plan = this.#plans.find((it) => it.command === asked)
       if (plan === undefined) return
@@ -218,8 +222,8 @@ class Later implements Story {
     const [world, topic] = [this.#world, this.#topic]
     const facts = await truthOf<TopicFacts | null>(world, topic, { kind: 'topic' })
     const suspended = living.filter(({ state }) => state === 'susp').map(({ uid }) => uid)
-    if (suspended.some((uid) => topic !== group || uid === facts?.owner)) return []
-    const isClosed = topic === group && (await this.#anew(living))?.aux?.write === 'admins'
+    if (suspended.some((uid) => !isGroup(topic) || uid === facts?.owner)) return []
+    const isClosed = isGroup(topic) && (await this.#anew(living))?.aux?.write === 'admins'
     const writers: UserId[] = []
     for (const { uid, state } of living) {
       const row = await truthOf<MeRow | null>(world, topic, { kind: 'row', uid })
@@ -289,7 +293,7 @@ class Later implements Story {
     for (const app of attached) app.askAgain(this.#topic)
     const anew = await this.#anew(living)
     if (anew === undefined) return []
-    const found: string[] = []
+    const found = apps.filter((it) => it.knowsAuthor).map(({ sid }) => `${sid} knows an author`)
     for (const seq of gone)
       if (anew.shown.has(seq) || anew.listed.has(seq))
         found.push(`${seq} or its reactions are shown`)
@@ -298,11 +302,12 @@ class Later implements Story {
     const uids = living.map(({ uid }) => uid)
     for (const seq of seqs.filter((it) => !annals.mayBeGone(it))) {
       const reactions = annals.reactionsTo(seq, uids).join()
-      if (anew.shown.has(seq) && anew.brought.get(seq) !== reactions)
+      const isSecret = this.#topic === channel // nobody learns who has reacted
+      if (!isSecret && anew.shown.has(seq) && anew.brought.get(seq) !== reactions)
         found.push(`${seq} brings other reactions`)
       for (const { sid, shown, listed } of [anew, ...attached]) {
         if (!shown.has(seq)) found.push(`${sid} lacks ${seq}`)
-        if ((listed.get(seq) ?? '') !== reactions)
+        if (!isSecret && (listed.get(seq) ?? '') !== reactions)
           found.push(`${sid} lists other reactions to ${seq}`)
       }
     }
@@ -334,9 +339,10 @@ class Later implements Story {
  * that was accepted is sent once or listed, nothing is shown or stored beyond its time, and files stay as long as their messages.
  */
 export const later: Tell = async ({ world, uids, clients }, dice) => {
-  const topic = dice.pick([group, p2pName(uids[0]!, uids[1]!)])
-  const story = new Later(world, dice, topic, topic === group ? uids : uids.slice(0, 2))
-  await clients[0]!.sub(topic)
+  const topic = dice.pick([group, channel, p2pName(uids[0]!, uids[1]!)])
+  const story = new Later(world, dice, topic, isGroup(topic) ? uids : uids.slice(0, 2))
+  const asChannel = { create: 'chn', desc: { defacs: { auth: 'JRWPS' } } }
+  await clients[0]!.sub(topic, topic === channel ? asChannel : {})
   for (const text of ['first', 'second']) clients[0]!.publish(topic, text)
   await clients[0]!.ask(topic, { kind: 'set', aux: { keep: dice.pick([0, 60, 60]) } })
   for (const client of clients) client.gone()
