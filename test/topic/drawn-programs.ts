@@ -86,6 +86,8 @@ class Program {
   readonly #users = new Set<Customer>()
   readonly #deleted: string[] = []
   #group?: { topic: string; owner: Customer; members: Set<Customer>; fn: string; last: number }
+  /** It has changed the group in this round. An attempt that is held up would do that again under another owner (api.md). */
+  #hasManaged = false
   #count = 0
 
   constructor(world: World, dice: Dice, apis: Apis, word: string) {
@@ -130,10 +132,9 @@ class Program {
     )
     if (user === group.owner) return steps
     if (members.has(user))
-      steps.push(
-        [`PUT ${at}/owner/${uid}`, {}, () => (group.owner = user)],
-        [`DELETE ${at}/members/${uid}`, {}, () => members.delete(user)],
-      )
+      steps.push([`DELETE ${at}/members/${uid}`, {}, () => members.delete(user)])
+    if (members.has(user) && !this.#hasManaged)
+      steps.push([`PUT ${at}/owner/${uid}`, {}, () => (group.owner = user)])
     const remove = () => [users.delete(user), members.delete(user), this.#deleted.push(uid)]
     return [
       ...steps,
@@ -165,6 +166,7 @@ class Program {
       )
     }
     this.isBusy = true
+    this.#hasManaged ||= line.includes('/groups/') && !line.includes('/owner/')
     attempt()
   }
 
@@ -174,6 +176,7 @@ class Program {
       const truth = (await whenDone(this.#world, asked)).join()
       if (truth !== noted.join()) this.found.push(`${path} is ${truth}, and not ${noted.join()}`)
     }
+    this.#hasManaged = false
     for (const { name, uid, state, fn } of this.#users)
       await compare(`/v1/users/${name}`, (it) => [it.user, it.state, it.public.fn], [
         uid,

@@ -153,9 +153,10 @@ class Verdicts implements Story {
       this.#wrongsOf(letter, got).map((wrong) => `${letter.text} ${wrong}`),
     )
     for (const line of lines) {
+      // Those with a producer of their own have no order (promises.md).
       const seqs = this.#letters
-        .filter(({ attempts, extra }) => attempts[0]!.line === line && !extra.time)
-        .flatMap((letter) => (letter.attempts.length > 1 ? [] : this.#stored(letter)))
+        .filter(({ attempts, extra }) => attempts[0]!.line === line && !extra.producer)
+        .flatMap((letter) => this.#stored(letter))
       const early = seqs.find(([seq], at) => seq > (seqs[at + 1]?.[0] ?? seq))
       if (early !== undefined) found.push(`${early[1]} was overtaken`)
     }
