@@ -8,7 +8,8 @@ import { Scene } from '../conformance/topic.ts'
 import { Dice } from './chaos-time.ts'
 import { LateLinks } from './late-links.ts'
 import { Client } from './world.ts'
-import type { World, WorldGroup } from './world.ts'
+import type { World } from './world.ts'
+import type { WorldGroup } from './world-group.ts'
 
 export type Move = readonly [name: string, play: () => unknown]
 

@@ -10,7 +10,6 @@ import type { DeliveryOptions } from '../../src/partition/deliveries.ts'
 import { Partition } from '../../src/partition/partition.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Clock } from '../../src/ports.ts'
-import type { Entry } from '../../src/raft/entry.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
 import type { Hub } from '../../src/edge/hub.ts'
 import { TopicLayer } from '../../src/node/topic-layer.ts'
@@ -20,6 +19,7 @@ import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import type { Principal, Subscriber } from '../../src/edge/topics.ts'
 import type { Revocation } from '../../src/chat/outcome.ts'
 import { JoiningLinks } from './joining-links.ts'
+import { WorldGroup } from './world-group.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { ampleMemory } from '../partition/memory.ts'
 
@@ -109,58 +109,6 @@ export class World {
   kill(index: NodeIndex): void {
     this.node(index).up = false
     for (const node of this.nodes) if (node.up) node.topics.nodeDown(index)
-  }
-}
-
-/** A log that every node sees; whoever was elected last leads. */
-export class WorldGroup {
-  readonly id: number
-  readonly #world: World
-  term = 0
-  lead: NodeIndex = 0
-  /** Holds proposals back while false: they are in the log but not committed. */
-  commits = true
-  #log: Entry[] = []
-  #committed = 0
-
-  constructor(id: number, world: World) {
-    this.id = id
-    this.#world = world
-  }
-
-  elect(node: NodeIndex): void {
-    const before = this.lead
-    this.term++
-    this.lead = node
-    this.#log.length = this.#committed // what was not committed is lost with its term
-    for (const { index, up, partition } of this.#world.nodes) {
-      if (up && index !== node) partition(this.id).follow(this.term, node)
-    }
-    if (before === node) this.#world.node(node).partition(this.id).follow(this.term, node)
-    this.#world.node(node).partition(this.id).lead(this.term)
-  }
-
-  propose(by: NodeIndex, data: Uint8Array, term: number) {
-    if (by !== this.lead || term !== this.term) return { error: 'not-leader' }
-    const index = this.#log.length + 1
-    this.#log.push({ index, term, kind: 'normal', data: Uint8Array.from(data) })
-    this.#world.time.soon(() => this.commit())
-    return { index, term }
-  }
-
-  commit(): void {
-    if (!this.commits) return
-    const entries = this.#log.slice(this.#committed)
-    if (entries.length === 0) return
-    this.#committed = this.#log.length
-    for (const node of this.#world.nodes) if (node.up) node.partition(this.id).committed(entries)
-  }
-
-  readIndex(by: NodeIndex, done: (index: number | null) => void): void {
-    const { term } = this
-    this.#world.time.soon(() =>
-      done(by === this.lead && term === this.term ? this.#committed : null),
-    )
   }
 }
 
