@@ -167,6 +167,11 @@ export class Attachment implements Reader, KnownReader {
     if (this.#notices.length > maxHeldEvents) this.#notices.shift()
   }
 
+  /** The watches that brought them have ended. Nothing would correct them, and they would come behind a newer list. */
+  dropNotices(): void {
+    this.#notices = []
+  }
+
   /**
    * Gives the held events of a session that has become live, and tells the notices between them as they came. Behind a `gone`, an
    * older notice would bring its topic back into the list of an app.

@@ -334,7 +334,8 @@ export class Proxies {
 
   #detached(sid: SessionId, uid: UserId, topic: TopicName): void {
     this.#attached.delete(sid, topic)
-    if (kindOf(topic) === 'me') this.#watches.depart(uid, sid)
+    if (kindOf(topic) === 'me' && this.#watches.depart(uid, sid))
+      for (const waiting of this.#meSessions(uid)) waiting.dropNotices()
   }
 
   #proxy(topic: TopicName): ProxyTopic {

@@ -127,18 +127,20 @@ export class Watches {
     this.#whenKnown(watching, withinMs, ready)
   }
 
-  depart(uid: UserId, sid: SessionId): void {
+  /** True if it was the last session, so that the user's watches have ended. */
+  depart(uid: UserId, sid: SessionId): boolean {
     const watching = this.#watchers.get(uid)
-    if (watching === undefined) return
+    if (watching === undefined) return false
     watching.sessions.delete(sid)
     if (this.translated.has(uid) && !hasTranslated(watching)) this.translated.delete(uid)
-    if (watching.sessions.size > 0) return
+    if (watching.sessions.size > 0) return false
     this.#watchers.delete(uid)
     this.#deps.costs.release(uid)
     // Only now: a crowd that comes must not get into debt for it.
     this.#deps.costs.charge(uid, 'watch', watching.topics.size)
     for (const topic of watching.topics) this.#deps.unwatch(topic, uid)
     this.#allKnown(watching)
+    return true
   }
 
   /** A session has sent a request. Others see the program of the latest one. */

@@ -5,6 +5,7 @@ import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
+import { LateLinks } from './late-links.ts'
 
 // Apps believe what comes last. So no answer may come behind news that is newer than it.
 
@@ -234,4 +235,23 @@ test('too much news waits no longer, and keeps its order', () => {
   const news = Array.from({ length: maxHeldNews + 1 }, (_, n) => n)
   for (const n of news) held.add(() => told.push(n))
   expect(told).toEqual(news)
+})
+
+test('a session that waits for `me` gets no news of a watch that has ended meanwhile', async () => {
+  const { world, admin, member, app, me, letGo } = await scene()
+  await letGo()
+  const links = new LateLinks(world)
+  links.hold(3, 1)
+  const next = member.beside('next')
+  next.send(me, { kind: 'sub', get: { what: ['sub'] } })
+  await admin.me()
+  await world.settle()
+  expect(app.pres('on')).toMatchObject([{ src: admin.uid }])
+  app.gone()
+  admin.gone()
+  await world.settle(1_200)
+  links.release(3, 1)
+  await world.settle(1_500)
+  expect(next.got[0]).toMatchObject({ ctrl: { code: 200 } })
+  expect(next.pres('on').map(({ src }) => src)).not.toContain(admin.uid)
 })
