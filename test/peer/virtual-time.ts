@@ -47,6 +47,19 @@ export class VirtualTime implements Clock, Timers {
     this.#soon.push(task)
   }
 
+  /** Timers that fire only until the one who has set them `isOver`. */
+  until(isOver: () => boolean): Timers {
+    const guarded = (task: () => void) => () => void (isOver() || task())
+    return {
+      after: (ms, task) => this.after(ms, guarded(task)),
+      every: (ms, task) => {
+        const cancel = this.every(ms, () => (isOver() ? cancel() : task()))
+        return cancel
+      },
+      soon: (task) => this.soon(guarded(task)),
+    }
+  }
+
   get waiting(): number {
     return this.#queue.length
   }

@@ -84,7 +84,7 @@ export class VirtualEdge {
       topics: node.hub,
       options: defaultSessionOptions,
       clock: node.clock,
-      timers: time,
+      timers: node.timers,
       logger: silentLogger,
       metrics,
       mint,

@@ -38,15 +38,12 @@ export class Annals {
   constructor(world: World, topic: TopicName) {
     this.#world = world
     const entity = Buffer.from(entityKey(topic))
-    const partition = world.node(1).partition(world.groupOf(topic).id)
-    const committed = partition.committed.bind(partition)
-    partition.committed = (entries) => {
+    world.groupOf(topic).witnesses.push((entries) => {
       for (const { data } of entries)
         for (const { key, value } of decodeEffects(data, new Uint8Array(0)))
           if (key[0] === 0x10 && entity.equals(key.subarray(1, rowKeyOffset - 1)))
             this.#row(key[rowKeyOffset - 1]!, key.subarray(rowKeyOffset), value)
-      committed(entries)
-    }
+    })
     for (const { topics } of world.nodes)
       topics.overhearers.push((name, event) => name === topic && this.#follow(event))
   }

@@ -61,13 +61,20 @@ export const calls: Tell = async ({ world, uids, clients }, dice) => {
     const talk: Move =
       uid === ann ? [`${sid} calls`, () => phone.send(chat, invite)] : note('accept')
     const enter: Move = [`${sid} enters`, () => phone.request(chat, { kind: 'sub' })]
+    const end: Move = [`${sid} ends`, () => [phone.gone(), (phones[at] = begin(uid))]]
+    if (phone.hasEnded) return [end]
     if (!phone.isIn(chat)) return [enter, enter, enter, talk]
     const leave: Move = [`${sid} leaves`, () => phone.leave(chat)]
-    const end: Move = [`${sid} ends`, () => [phone.gone(), (phones[at] = begin(uid))]]
     return [talk, talk, talk, talk, talk, note('hang-up'), leave, end]
   }
 
   const wrongs = async (): Promise<string[]> => {
+    // If nobody listens, the owner looks at a call only when somebody comes (docs/internals/owner.md).
+    if (!phones.some((it) => it.isIn(chat) || it.isIn(meTopic(it.uid)))) {
+      phones[0]!.gone()
+      phones[0] = begin(ann)
+      await pass(world, 100)
+    }
     parties = []
     await truthOf(world, chat, { kind: 'row', uid: ann }) // the topic reminds its owner of a call
     const gone = parties.filter(({ sid }) => !phones.some((it) => it.sid === sid && it.isIn(chat)))

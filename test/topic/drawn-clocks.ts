@@ -20,15 +20,12 @@ export class TrueTimes {
   readonly #times = new Map<string, number>()
 
   constructor(world: World) {
-    for (const { id } of world.groups.slice(1)) {
-      const partition = world.node(1).partition(id)
-      const committed = partition.committed.bind(partition)
-      partition.committed = (entries) => {
+    for (const { witnesses } of world.groups) {
+      witnesses.push((entries) => {
         for (const { data } of entries)
           for (const { key, value } of decodeEffects(data, new Uint8Array(0)))
             if (key[0] === 0x10 && value !== null) this.#note(key, value, world.time.now())
-        committed(entries)
-      }
+      })
     }
   }
 

@@ -1,6 +1,6 @@
 import { group } from '../conformance/topic.ts'
 import { Keeper } from './drawn-keeper.ts'
-import { pass } from './drawn-links.ts'
+import { alive, pass } from './drawn-links.ts'
 import type { Move, Tell } from './drawn-links.ts'
 
 /** Messages are written, read and deleted. In the end each attached session shows just what its user would get anew. */
@@ -13,7 +13,9 @@ export const deletions: Tell = async ({ world, uids }, dice) => {
   let count = 0
 
   const moves = (): Move[] => {
-    const reader = dice.pick(readers)
+    const reader = alive(readers, dice, (it, node) =>
+      new Keeper(world, node, it.uid, `again${++count}`).follow(it),
+    )
     const { sid, isSlow } = reader
     if (!reader.isIn(group)) return [[`${sid} enters`, () => reader.enter(group)]]
     const low = Math.max(1, Math.max(...reader.shown) + 1 - dice.below(4))

@@ -48,13 +48,10 @@ class Chronicle {
   constructor(world: World, topic: TopicName) {
     const truth = new Truth()
     this.#messages = truth.messages(topic)
-    // The first node learns of each commit before the others.
-    const partition = world.node(1).partition(world.groupOf(topic).id)
-    const committed = partition.committed.bind(partition)
-    partition.committed = (entries) => {
-      for (const entry of entries) truth.committed(partition.id, entry)
-      committed(entries)
-    }
+    const { id, witnesses } = world.groupOf(topic)
+    witnesses.push((entries) => {
+      for (const entry of entries) truth.committed(id, entry)
+    })
     for (const { topics } of world.nodes)
       topics.overhearers.push((name, event) => name === topic && this.#follow(event))
   }

@@ -21,6 +21,17 @@ export class Keeper extends App {
   #clear = 0
   #mrrid = 0
 
+  /** It is the next session of the same app. */
+  follow(before: Keeper): this {
+    for (const seq of before.shown) this.shown.add(seq)
+    // The answer to its own deletion may have overtaken these (protocol.md 12.7).
+    const hasGap = before.kept.some(([, { pres }]) => pres?.clear < before.#clear)
+    this.isInDoubt = before.isInDoubt || hasGap
+    this.#last = before.#last
+    this.#clear = before.#clear
+    return this
+  }
+
   enter(topic: TopicName): void {
     const data = { since: this.#last + 1, limit: 1_000 }
     const since = { data, del: { since: this.#clear + 1 }, withReactions: true }

@@ -32,12 +32,12 @@ const quietMs = 5_000
 
 /**
  * Plays a story in rounds. Between its moves links are held and broken, and owners change. Returns what went wrong, and the
- * moves of that round. Nothing when all is well. `isSkewed`: the clocks of the nodes differ.
+ * moves of that round. Nothing when all is well. `isSkewed`: the clocks of the nodes differ. `isMortal`: nodes die, too.
  */
 export async function playDrawn(
   tell: Tell,
   seed: number,
-  isSkewed = false,
+  { isSkewed = false, isMortal = false } = {},
 ): Promise<readonly string[]> {
   const dice = new Dice(seed)
   const aheadMs = isSkewed ? skews(new Dice(-seed)) : []
@@ -45,17 +45,25 @@ export async function playDrawn(
   const { world } = scene
   const late = new LateLinks(world)
   const story = await tell(scene, dice)
+  const deathsPercent = isMortal ? dice.pick([4, 8, 20]) : 0
+  /** After a death apps come back: so many of the next moves are theirs. */
+  let returns = 0
   for (let round = 0; round < 8; round++) {
     const steps: string[] = []
     for (let left = 6 + dice.below(20); left > 0; left--) {
       const [name, play] = dice.pick(
-        dice.chance(55) ? story.moves() : troubles(world, late, story, dice),
+        returns-- > 0 || dice.chance(55) ? story.moves() : troubles(world, late, story, dice),
       )
       steps.push(name)
       await play()
+      if (isMortal && returns <= 0 && dice.chance(deathsPercent)) {
+        steps.push(await die(world, late, dice))
+        returns = dice.below(8)
+      }
       await pass(world, 0)
     }
     for (const group of world.groups) letCommit(group, true)
+    for (const group of world.groups) if (group.isOrphan) group.elect(dice.pick(nodes))
     const first = dice.below(links.length)
     for (const [from, to] of [...links.slice(first), ...links.slice(0, first)]) {
       late.mend(from, to)
@@ -100,9 +108,43 @@ function troubles(world: World, late: LateLinks, { entities }: Story, dice: Dice
   ]
 }
 
+/** One node or all die while the last move is under way, or one stops in order. They start again at once, and find the others later. */
+async function die(world: World, late: LateLinks, dice: Dice): Promise<string> {
+  const how = dice.pick(['dies', 'dies', 'dies', 'dies unnoticed', 'dies unnoticed', 'stops'])
+  const dying = how === 'dies' && dice.chance(20) ? nodes : [dice.pick(nodes)]
+  const others = (node: number) => nodes.filter((other) => other !== node)
+  const turns = dice.below(dice.pick([8, 16, 40]))
+  for (let left = turns; left > 0; left--) await Promise.resolve(world.time.advance(0))
+  if (how === 'stops') {
+    const node = world.node(dying[0]!)
+    for (const { id } of node.owner.led) world.groups[id]!.elect(dice.pick(others(node.index)))
+    await pass(world, 0)
+    node.dropClients()
+    await pass(world, 0)
+  }
+  for (const node of dying) {
+    world.restart(node, dice.chance(50))
+    for (const other of others(node)) late.died(node, other)
+    if (how !== 'dies unnoticed') for (const other of others(node)) late.cut(node, other)
+  }
+  const isBack = dice.chance(50)
+  for (const [from, to] of links)
+    if (isBack && (dying.includes(from) || dying.includes(to))) late.mend(from, to)
+  for (const group of world.groups)
+    if (group.isOrphan && dice.chance(75)) group.elect(dice.pick(nodes))
+  return `after ${turns} turns ${dying.join('+')} ${how}${isBack ? ' and is back' : ''}`
+}
+
 function letCommit(group: WorldGroup, commits: boolean): void {
   group.commits = commits
   group.commit()
+}
+
+/** Draws one of the apps. If its node has died, it connects anew and takes the place of the old session. */
+export function alive<T extends App>(apps: T[], dice: Dice, anew: (app: T, node: number) => T): T {
+  const at = dice.below(apps.length)
+  if (apps[at]!.hasEnded) apps[at] = anew(apps[at]!, dice.pick(nodes))
+  return apps[at]!
 }
 
 /** What an entity answers, while all links work. */

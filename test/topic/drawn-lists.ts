@@ -275,7 +275,9 @@ class Lists implements Story {
   async #logIn(at: number): Promise<void> {
     const asked = this.#world.node(1).hub.ask(this.#users[at]!, { kind: 'card' })
     const card = (await asked) as UserCard | null | undefined
-    if (card?.state !== 'ok' || card.serial <= this.#serials[at]!) return
+    if (card?.state !== 'ok' || card.serial < this.#serials[at]!) return
+    const isOut = this.#keepers[at]!.hasEnded || this.#devices[at]!.hasEnded
+    if (card.serial === this.#serials[at] && !isOut) return
     this.#serials[at] = card.serial
     this.#restart(at)
     this.#devices[at]!.gone()

@@ -41,11 +41,12 @@ export const logins: Tell = async ({ world, uids }, dice) => {
   const waiting: Login[] = []
   let count = 0
   const logIn = async (node: number): Promise<void> => {
-    const { hub } = world.node(node)
+    const { hub, sockets } = world.node(node)
     const card = (await hub.ask(uid, { kind: 'card' })) as UserCard | undefined
-    if (card?.state !== 'ok') return
+    if (card?.state !== 'ok' || world.node(node).hub !== hub) return
     const login = new Login(hub, `login${count++}@${node}`, card)
     all.push(login)
+    sockets.add(() => all.splice(all.indexOf(login), 1))
     if (dice.chance(50)) login.begin()
     else waiting.push(login)
   }

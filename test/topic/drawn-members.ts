@@ -4,7 +4,7 @@ import type { Command } from '../../src/chat/command.ts'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { group } from '../conformance/topic.ts'
-import { App, truthOf } from './drawn-links.ts'
+import { alive, App, truthOf } from './drawn-links.ts'
 import type { Move, Tell } from './drawn-links.ts'
 
 /**
@@ -21,7 +21,7 @@ export const members: Tell = async ({ world, uids, clients }, dice) => {
   let count = 0
 
   const moves = (): Move[] => {
-    const app = dice.pick(apps)
+    const app = alive(apps, dice, ({ uid }, node) => new App(world, node, uid, `app${++count}`))
     const ask = (what: string, command: Command): Move => [
       `${app.sid} ${what}`,
       () => app.request(topic, command),

@@ -131,8 +131,7 @@ class Notices implements Story {
   }
 
   #logIn(phone: string, uid: UserId, serial: number, node: number): void {
-    const { time } = this.#world
-    const { hub, clock } = this.#world.node(node)
+    const { hub, clock, timers } = this.#world.node(node)
     const earlier = this.#stays.filter((stay) => stay.phone === phone)
     for (const stay of earlier) stay.isInDoubt = true
     // If clocks differ, one that is still under way may win (docs/internals/push.md).
@@ -147,7 +146,7 @@ class Notices implements Story {
     }
     const counter = noMetrics.counter('', '')
     const metrics = { owed: noMetrics.gauge('', ''), givenUp: counter, deviceRetries: counter }
-    const system = { clock, timers: time, logger: silentLogger, metrics }
+    const system = { clock, timers, logger: silentLogger, metrics }
     const deps = { ...system, topics: { order }, options: { takesDevices: true } }
     const facts = { uid, serial, device: phone, lang: 'en', platform: 'ios', sid: '' }
     const session = { ...facts, deps: { ...deps, owed: new Owed(metrics) } } as unknown as Session

@@ -180,7 +180,7 @@ class Orders implements Story {
       if (dice.chance(10)) await pause(dice.below(300))
     }
     const again = (): Promise<unknown> =>
-      run(new Operator(world, 1 + dice.below(3), step)).catch((error: unknown) => {
+      new Operator(world, 1 + dice.below(3), step).give(run).catch((error: unknown) => {
         if (!(error instanceof Stopped)) throw error
         return passing.includes(error.message) ? pause(50).then(again) : undefined
       })

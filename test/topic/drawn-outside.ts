@@ -77,6 +77,7 @@ export class Outside {
     ]
     onTestFinished(() => spies.forEach((spy) => spy.mockRestore()))
     for (const { index } of world.nodes) this.#start(index)
+    world.onRestart.push(({ index }) => this.#start(index))
   }
 
   moves(): Move[] {
@@ -130,7 +131,7 @@ export class Outside {
     const logger = { ...silentLogger, error, child: () => logger }
     const system = {
       clock: world.node(index).clock,
-      timers: world.time,
+      timers: world.node(index).timers,
       logger,
       metrics: noMetrics,
     }
@@ -144,7 +145,8 @@ export class Outside {
     rmSync(folder, { recursive: true })
     this.#sides.set(index, { side, hearers: overhearers.slice(others.length) })
     outside.deliveries = side.options
-    for (const group of world.groups) if (group.lead === index) group.elect(index)
+    for (const group of world.groups)
+      if (group.lead === index && !group.isOrphan) group.elect(index)
     before?.close()
     if (this.#option === 'web') this.forgotAt = world.time.now()
   }

@@ -22,19 +22,27 @@ const nothing = (): void => {}
 
 /** Where clients of KIM and goim connect to a node of a world: real translators and sessions, without sockets. */
 export class Gate {
-  readonly kim = kimProtocol({ listen: [], tokens: { secret: kimSecret }, maxMessageBytes: 9_999 })
-  readonly goim = goimProtocol({ listen: [], trustsMids: false })
+  kim!: ClientProtocol
+  goim!: ClientProtocol
   readonly #node: number
-  readonly #edge: VirtualEdge
-  readonly #vouching: Vouching
+  #edge!: VirtualEdge
+  #vouching!: Vouching
   #count = 0
   #checked = nothing
 
   constructor(world: World, node: number) {
+    this.#node = node
+    this.#start(world)
+    world.onRestart.push(({ index }) => index === node && this.#start(world))
+  }
+
+  #start(world: World): void {
+    const node = this.#node
     const bounds = { frames: 4_096, bytes: 1 << 22 }
     const group = () => grpTopic(node, ++this.#count)
     const mint = { user: () => '' as UserId, group, session: () => '' }
-    this.#node = node
+    this.kim = kimProtocol({ listen: [], tokens: { secret: kimSecret }, maxMessageBytes: 9_999 })
+    this.goim = goimProtocol({ listen: [], trustsMids: false })
     this.#edge = new VirtualEdge(world, world.node(node), bounds, mint)
     this.#vouching = new Vouching(this.#edge.deps)
     const forLogin = this.#vouching.forLogin.bind(this.#vouching)
@@ -57,6 +65,7 @@ export class Gate {
     const sid = `${protocol.name}${++this.#count}@${this.#node}`
     client.sid = sid
     client.listener = new Session({ ...this.#edge.deps, heartbeat }, client, sid, sid)
+    this.#edge.world.node(this.#node).sockets.add(() => client.gone(1006))
     return client
   }
 

@@ -13,15 +13,16 @@ const listMs = 2_000
 class Onlooker extends App {
   /** Who is online, on `me` and in the group. Nothing where the list has failed, or came too late. */
   readonly lists = new Map<string, Map<string, boolean>>()
-  #enteredAt = 0
+  readonly #enteredAt = new Map<string, number>()
 
   protected override take({ pres, meta, ctrl }: any, asked: Command | undefined): void {
     if (asked?.kind === 'sub' && ctrl?.code === 200) {
       this.lists.set(ctrl.topic, new Map())
-      this.#enteredAt = this.now
+      this.#enteredAt.set(ctrl.topic, this.now)
     }
     if (ctrl?.code >= 500) this.lists.delete(ctrl.topic)
-    if (meta !== undefined && this.now - this.#enteredAt >= listMs) this.lists.delete(meta.topic)
+    if (meta !== undefined && this.now - this.#enteredAt.get(meta.topic)! >= listMs)
+      this.lists.delete(meta.topic)
     for (const row of meta?.sub ?? [])
       this.lists.get(meta.topic)?.set(row.topic ?? row.user, row.online === true)
     if (pres?.what === 'on' || pres?.what === 'off')
@@ -53,7 +54,7 @@ export const presence: Tell = async ({ world, uids, clients }, dice) => {
           () => app.request(place, { kind: 'sub', get: { what: ['sub'] } }),
         ]
     const end: Move = [`${app.sid} ends`, () => [app.gone(), (apps[at] = begin(app.uid))]]
-    return [turn, turn, turn, turn, turn, end]
+    return app.hasEnded ? [end] : [turn, turn, turn, turn, turn, end]
   }
 
   const isAt = (topic: TopicName, uid?: UserId) =>

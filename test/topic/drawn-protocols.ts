@@ -8,7 +8,7 @@ import { statuses } from '../../src/kim/packets.ts'
 import { group } from '../conformance/topic.ts'
 import type { Dice } from './chaos-time.ts'
 import { skewOf, TrueTimes } from './drawn-clocks.ts'
-import { App, pass, truthOf } from './drawn-links.ts'
+import { alive, App, pass, truthOf } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
 import { Gate, GoimLine, KimLine } from './drawn-phones.ts'
 import { Client } from './world.ts'
@@ -48,7 +48,7 @@ class Protocols implements Story {
   readonly #uids: readonly UserId[]
   readonly #gates: readonly Gate[]
   readonly #phones: readonly Phone[]
-  readonly #apps: readonly Reader[]
+  readonly #apps: Reader[]
   /** Of the second user. */
   readonly #goims: GoimLine[] = []
   readonly #times: TrueTimes
@@ -112,7 +112,11 @@ class Protocols implements Story {
   }
 
   #ofApp(): Move[] {
-    const app = this.#dice.pick(this.#apps)
+    const app = alive(
+      this.#apps,
+      this.#dice,
+      ({ uid }, node) => new Reader(this.#world, node, uid, `again${this.#count++}`),
+    )
     const topic = this.#dice.pick(this.#topicsOf(app.uid))
     const [text, key] = [`m${this.#count++}`, `${app.uid} ${topic}`]
     const write: Move = [`${app.sid} writes ${text}`, () => app.publish(topic, text)]

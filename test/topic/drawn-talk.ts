@@ -49,19 +49,16 @@ export class Talk {
     this.apps = uids.map((uid, at) => new App(world, 1 + dice.below(3), uid, 'abc'[at]!))
     for (const uid of uids) this.rights.set(uid, { hears: true, since: 0 })
     const truth = new Truth()
-    // The first node learns of each commit before the others.
-    const partition = world.node(1).partition(world.groupOf(topic).id)
-    const committed = partition.committed.bind(partition)
-    partition.committed = (entries) => {
+    const { id, witnesses } = world.groupOf(topic)
+    witnesses.push((entries) => {
       for (const entry of entries) {
-        truth.committed(partition.id, entry)
+        truth.committed(id, entry)
         if (entry.data.length > 0) this.#followRows(decodeEffects(entry.data, new Uint8Array(0)))
       }
       const [at, { term }] = [world.time.now(), world.groupOf(topic)]
       for (const [seq, { from, content }] of [...truth.messages(topic)].slice(this.said.length))
         this.said.push({ seq, from, text: JSON.parse(content), at, term, goneAt: Infinity })
-      committed(entries)
-    }
+    })
     for (const { topics } of world.nodes)
       topics.overhearers.push((name, event) => name === topic && this.#follow(event))
   }
@@ -129,7 +126,7 @@ export class Talk {
         if (it.seq >= low && it.seq < hi) it.goneAt = Math.min(it.goneAt, at)
     }
     if (event.kind === 'closed') erase(0, Infinity)
-    if (event.kind !== 'pres') return
+    if (event.kind !== 'pres' || event.onlyUser !== undefined) return
     for (const { low, hi = low + 1 } of event.delseq ?? []) erase(low, hi)
   }
 }

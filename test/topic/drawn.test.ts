@@ -18,7 +18,7 @@ import { programs } from './drawn-programs.ts'
 import { protocols } from './drawn-protocols.ts'
 import { verdicts } from './drawn-verdicts.ts'
 
-/** `CHAOS_SEEDS=a-b` plays other seeds. With even ones the clocks of the nodes differ. */
+/** `CHAOS_SEEDS=a-b` plays other seeds. With even ones the clocks of the nodes differ. With 2 and 3 of each four, nodes die. */
 const [first = 1, last = 4] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
 
 test.for(
@@ -43,8 +43,10 @@ test.for(
     verdicts,
   }),
 )('in any order of links all ends well: %s', { timeout: 600_000 }, async ([, story]) => {
-  for (let seed = first; seed <= last; seed++)
-    expect(await playDrawn(story, seed, seed % 2 === 0), `seed ${seed}`).toEqual([])
+  for (let seed = first; seed <= last; seed++) {
+    const faults = { isSkewed: seed % 2 === 0, isMortal: seed % 4 >= 2 }
+    expect(await playDrawn(story, seed, faults), `seed ${seed}`).toEqual([])
+  }
 })
 
 test.for([

@@ -7,12 +7,14 @@ export class LateLinks {
   /** By `from to`. */
   readonly #held = new Map<string, (() => void)[]>()
   readonly #broken = new Set<string>()
+  /** Broken links whose senders do not know that the taker has died. */
+  readonly #unnoticed = new Set<string>()
 
   constructor(world: World) {
     this.#world = world
     const post = world.post.bind(world)
     world.post = (from, to, message) => {
-      if (this.#broken.has(`${from} ${to}`)) return false
+      if (this.#broken.has(`${from} ${to}`)) return this.#unnoticed.has(`${from} ${to}`)
       const held = this.#held.get(`${from} ${to}`)
       if (held === undefined) return post(from, to, message)
       const copy = structuredClone(message)
@@ -36,6 +38,7 @@ export class LateLinks {
 
   /** What waits on the link is lost. Both nodes notice, and it is held again if it was. */
   reset(from: NodeIndex, to: NodeIndex): void {
+    this.#notice(from, to)
     this.#held.get(`${from} ${to}`)?.splice(0)
     const [sender, taker] = [this.#world.node(from).topics, this.#world.node(to).topics]
     sender.nodeDown(to)
@@ -52,12 +55,29 @@ export class LateLinks {
     ] as const) {
       this.#held.get(`${from} ${to}`)?.splice(0)
       this.#broken.add(`${from} ${to}`)
+      this.#unnoticed.delete(`${from} ${to}`)
       this.#world.node(from).topics.nodeDown(to)
     }
   }
 
   /** The two directions come up one after the other. */
   mend(from: NodeIndex, to: NodeIndex): void {
+    this.#notice(from, to)
     if (this.#broken.delete(`${from} ${to}`)) this.#world.node(from).topics.nodeUp(to)
+  }
+
+  /** The node has started again, without links. The other does not notice yet, and may still get what the earlier run has sent. */
+  died(node: NodeIndex, other: NodeIndex): void {
+    const [to, from] = [`${other} ${node}`, `${node} ${other}`]
+    if (!this.#broken.has(to) || !this.#broken.has(from)) this.#unnoticed.add(to)
+    this.#unnoticed.delete(from)
+    this.#held.get(to)?.splice(0)
+    this.#broken.add(to).add(from)
+  }
+
+  /** A link to an earlier run ends before a new one comes up (src/peer/peer.ts). */
+  #notice(one: NodeIndex, other: NodeIndex): void {
+    if (this.#unnoticed.has(`${one} ${other}`) || this.#unnoticed.has(`${other} ${one}`))
+      this.cut(one, other)
   }
 }

@@ -62,14 +62,24 @@ const loginIn = (body: Uint8Array) =>
 export class Operator {
   readonly people: People
   readonly #topics: Pick<Topics, 'order'>
+  readonly #sockets: Set<() => void>
 
   /** `step` runs before each order to an entity. It may wait, or break the command off. */
   constructor(world: World, node: number, step: () => Promise<void> = async () => {}) {
-    const { hub } = world.node(node)
+    const { hub, sockets } = world.node(node)
+    this.#sockets = sockets
     const order: typeof hub.order = (...args) => step().then(() => hub.order(...args))
     this.#topics = { order }
     const deps = { topics: this.#topics, inspection: hub.inspection, clock: world.time }
     this.people = new People(deps as never)
+  }
+
+  /** The command is broken off if the node dies. */
+  give<T>(command: (by: Operator) => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#sockets.add(() => reject(new Stopped('broken-off')))
+      command(this).then(resolve, reject)
+    })
   }
 
   restoreTopic(backup: Backup, topic: TopicName): Promise<SingleRestored | null> {

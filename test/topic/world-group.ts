@@ -10,12 +10,29 @@ export class WorldGroup {
   lead: NodeIndex = 0
   /** Holds proposals back while false: they are in the log but not committed. */
   commits = true
+  /** They learn of each commit before the nodes. */
+  readonly witnesses: ((entries: readonly Entry[]) => void)[] = []
   #log: Entry[] = []
   #committed = 0
 
   constructor(id: number, world: World) {
     this.id = id
     this.#world = world
+  }
+
+  get committed(): number {
+    return this.#committed
+  }
+
+  /** Its leader has died, and nobody was elected since. */
+  get isOrphan(): boolean {
+    return this.lead > 0 && this.#world.node(this.lead).partition(this.id).term !== this.term
+  }
+
+  /** Its leader dies. What that has proposed commits if it `isCopied`, and is lost otherwise. */
+  endTerm(isCopied: boolean): void {
+    if (isCopied) this.#commit()
+    else this.#log.length = this.#committed
   }
 
   elect(node: NodeIndex): void {
@@ -39,10 +56,14 @@ export class WorldGroup {
   }
 
   commit(): void {
-    if (!this.commits) return
+    if (this.commits) this.#commit()
+  }
+
+  #commit(): void {
     const entries = this.#log.slice(this.#committed)
     if (entries.length === 0) return
     this.#committed = this.#log.length
+    for (const witness of this.witnesses) witness(entries)
     for (const node of this.#world.nodes) if (node.up) node.partition(this.id).committed(entries)
   }
 

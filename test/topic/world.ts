@@ -9,7 +9,7 @@ import type { UserId } from '../../src/ids/user-id.ts'
 import type { DeliveryOptions } from '../../src/partition/deliveries.ts'
 import { Partition } from '../../src/partition/partition.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
-import type { Clock } from '../../src/ports.ts'
+import type { Clock, Timers } from '../../src/ports.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
 import type { Hub } from '../../src/edge/hub.ts'
 import { TopicLayer } from '../../src/node/topic-layer.ts'
@@ -31,7 +31,7 @@ export const partitions = 4
  */
 export class World {
   readonly time: VirtualTime
-  readonly nodes: readonly WorldNode[]
+  readonly nodes: WorldNode[]
   readonly groups: readonly WorldGroup[]
   /** Messages that are lost on the way, by (from, to). */
   readonly cut = new Set<string>()
@@ -46,6 +46,8 @@ export class World {
   isFull = false
   /** Of nodes. It gives each its boot id. */
   starts = 0
+  /** They hear of each node that has started again. */
+  readonly onRestart: ((node: WorldNode) => void)[] = []
 
   readonly partitions: number
   readonly #joining = new JoiningLinks()
@@ -88,11 +90,12 @@ export class World {
       this.waiting.set(`${from} ${to}`, waiting + JSON.stringify(message).length)
     // What travels between nodes is plain data: a copy shows that nothing is shared.
     const copy = from === to ? message : (structuredClone(message) as TopicMessage)
+    const [sender, taker] = [this.nodes[from - 1], this.nodes[to - 1]]
     const arrive = this.#joining.send(`${from} ${to}`, copy, (arrived) => {
-      if (this.nodes[to - 1]?.up === true) this.node(to).topics.receive(from, arrived)
+      if (taker?.up === true && sender?.isDead !== true) taker.topics.receive(from, arrived)
     })
     if (arrive !== null) this.time.soon(arrive)
-    return this.nodes[to - 1]?.up === true
+    return taker?.up === true
   }
 
   /** Lets everything that is under way happen, timers up to `ms` included. */
@@ -110,6 +113,23 @@ export class World {
     this.node(index).up = false
     for (const node of this.nodes) if (node.up) node.topics.nodeDown(index)
   }
+
+  /**
+   * The node loses all but its store, and starts again. No other node is told. What it has proposed commits if it `isCopied`.
+   * Only its overhearers learn of that, and they go on to the next run.
+   */
+  restart(index: NodeIndex, isCopied: boolean): void {
+    const before = this.node(index)
+    before.isDead = true
+    before.dropClients()
+    for (const group of this.groups) if (group.lead === index) group.endTerm(isCopied)
+    before.up = false
+    const aheadMs = before.clock.now() - this.time.now()
+    const node = new WorldNode(index, this, aheadMs, before.store.reopened('kill'))
+    node.topics.overhearers.push(...before.topics.overhearers)
+    this.nodes[index - 1] = node
+    for (const hear of this.onRestart) hear(node)
+  }
 }
 
 export class WorldNode {
@@ -119,26 +139,33 @@ export class WorldNode {
   readonly hub: Hub
   readonly owner: TopicOwner
   up = true
-  readonly store = new MemoryStore()
+  /** It sends and proposes nothing more, and its timers stand still. */
+  isDead = false
+  readonly timers: Timers
+  /** Each closes a connection of a client. */
+  readonly sockets = new Set<() => void>()
+  readonly store: MemoryStore
   readonly #partitions = new Map<number, Partition>()
   /** Counts from the next election on. */
   readonly outside: { deliveries: DeliveryOptions | null } = { deliveries: null }
 
-  constructor(index: NodeIndex, world: World, aheadMs = 0) {
+  constructor(index: NodeIndex, world: World, aheadMs = 0, store?: MemoryStore) {
     const { outside } = this
     this.index = index
     const { time, partitions } = world
     this.clock = time.ahead(aheadMs)
+    this.store = store ?? new MemoryStore()
+    const timers = (this.timers = time.until(() => this.isDead))
     this.topics = new TopicLayer({
       self: index,
       bootId: ++world.starts,
       partitions,
-      post: (to, m) => world.post(index, to, m),
+      post: (to, m) => !this.isDead && world.post(index, to, m),
       nodes: () => world.nodes.filter((n) => n.index !== index && n.up).map((n) => n.index),
       waitingBytes: (to) => world.waiting.get(`${index} ${to}`) ?? 0,
       mayGrow: () => !world.isFull,
       clock: this.clock,
-      timers: time,
+      timers,
       logger: silentLogger,
       metrics: noMetrics,
       presenceGraceMs: 1_000,
@@ -152,18 +179,18 @@ export class WorldNode {
       const partition = new Partition({
         id,
         group: {
-          propose: (data, term) => group.propose(index, data, term),
+          propose: (data, term) => group.propose(this.isDead ? -1 : index, data, term),
           readIndex: (done) => group.readIndex(index, done),
           applied: () => {},
         },
         store: this.store,
-        applied: 0,
+        applied: store === undefined ? 0 : group.committed,
         partitions,
-        timers: time,
+        timers,
         clock: this.clock,
         logger: silentLogger,
         metrics: noMetrics,
-        memory: ampleMemory(time, time),
+        memory: ampleMemory(time, timers),
         limits: {
           maxSubscriberCount: 300,
           maxChannelReaders: 1_000,
@@ -189,6 +216,11 @@ export class WorldNode {
   }
 
   readonly partition = (id: number): Partition => this.#partitions.get(id)!
+
+  dropClients(): void {
+    for (const close of this.sockets) close()
+    this.sockets.clear()
+  }
 }
 
 /** A client as the topic floor sees it: what it got, parsed. */
@@ -219,6 +251,7 @@ export class Client implements Principal, Subscriber {
     this.uid = uid
     this.sid = sid
     this.isRefused = !this.#node.hub.loggedIn(this)
+    this.#node.sockets.add(() => this.hasEnded || this.gone())
   }
 
   get principal(): Principal {
