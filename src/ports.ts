@@ -50,6 +50,15 @@ export function afterLull(timers: Timers, task: () => void): Cancel {
   return cancel
 }
 
+/** The memory of the process for objects. */
+export interface Heap {
+  readonly limitBytes: number
+  /** Calls `measured` whenever all garbage was collected, with the share of the heap that stayed in use: 0 to 1. */
+  watch(measured: (share: number) => void): Cancel
+  /** Has all garbage collected, in small steps beside other work. */
+  measure(done: () => void): void
+}
+
 /** Writes structured lines; pino fits. No line holds a secret or the content of a message. */
 export interface Logger {
   debug(fields: object, message: string): void

@@ -6,6 +6,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { countUse, MemoryShare, SeldomLines } from '../limits.ts'
 import type { Counter, Logger } from '../ports.ts'
 import { isRoot } from './addressee.ts'
+import type { HeapRoom } from './heap-room.ts'
 import type { Subscriber } from './topics.ts'
 import { uncountedTopics, watchBytes } from './watch-costs.ts'
 import type { WatchCostsDeps } from './watch-costs.ts'
@@ -15,10 +16,15 @@ export const tooManyAttached = notNow(
   'your sessions are attached to more topics than this node has memory for; {leave} some or close sessions, or ask its operator for a larger heap',
 )
 
+export const noHeapRoom = notNow(
+  'the memory of the server is nearly full; {leave} some topics, try again later, or ask its operator for a larger heap',
+)
+
 /** So many attachments of each session do not count: `me` and a room. All visitors of a page may share one user. */
 export const ownTopics = 2
 
 interface Attaching {
+  readonly from: Subscriber
   readonly topics: Set<TopicName>
   /** Null: root. */
   readonly payer: UserId | null
@@ -35,14 +41,18 @@ export class AttachedTopics {
   readonly #refused: Counter
   readonly #logger: Logger
   readonly #lines: SeldomLines
+  readonly #heapRoom: HeapRoom | undefined
 
   constructor({
     clock,
     logger,
     metrics,
     longAnswerBytes = Infinity,
+    heapRoom,
   }: Omit<WatchCostsDeps, 'debts'>) {
     this.#logger = logger
+    this.#heapRoom = heapRoom
+    heapRoom?.whenFull((mayKeep) => this.#closeAbove(mayKeep))
     this.#lines = new SeldomLines(clock)
     this.#memory = new MemoryShare(
       2 * longAnswerBytes,
@@ -58,9 +68,18 @@ export class AttachedTopics {
     return [...(this.#sessions.get(sid)?.topics ?? [])]
   }
 
+  /** False: a heap is too full. The own topics of a session count as one, so they are the last that are refused. */
+  fitsHeap(from: Subscriber, topic: TopicName): boolean {
+    const topics = this.#sessions.get(from.sid)?.topics
+    if (isRoot(from) || topics?.has(topic) === true) return true
+    const isOwn = (topics?.size ?? 0) < ownTopics || kindOf(topic) === 'me'
+    return this.#heapRoom?.admits(1 + (isOwn ? 0 : (this.#counts.get(from.uid) ?? 0))) ?? true
+  }
+
   /** False: there is no room. A session always finds some on `me`, so the user's other devices still get news. */
   add(from: Subscriber, topic: TopicName): boolean {
     const session = this.#sessions.get(from.sid) ?? {
+      from,
       topics: new Set(),
       payer: isRoot(from) ? null : from.uid,
     }
@@ -79,6 +98,16 @@ export class AttachedTopics {
     if (session?.topics.delete(topic) !== true) return
     if (session.payer !== null && session.topics.size >= ownTopics) this.#count(session.payer, -1)
     if (session.topics.size === 0) this.#sessions.delete(sid)
+  }
+
+  /** Sessions that have only their own topics stay. */
+  #closeAbove(mayKeep: number): number {
+    const users = new Set<UserId | null>()
+    for (const [uid, count] of this.#counts) if (count > mayKeep) users.add(uid)
+    if (users.size === 0) return 0
+    for (const { from, payer, topics } of this.#sessions.values())
+      if (users.has(payer) && topics.size > ownTopics) from.tooSlow?.()
+    return users.size
   }
 
   /** A user may have as much as stays free. */

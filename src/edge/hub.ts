@@ -11,19 +11,17 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits, MemoryShare } from '../limits.ts'
 import type { OutboxMessage } from '../chat/outcome.ts'
-
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
-import { tooManyAttached } from './attached-topics.ts'
 import type { Attachment } from './attachment.ts'
 import { KeptPages } from './kept-pages.ts'
 import { LargeEvents } from './large-events.ts'
 import { Calls } from './calls.ts'
 import type { AskEntity } from './cards.ts'
 import type { EdgeMessage, Post } from '../wire/topic-messages.ts'
-import { topicKinds } from '../wire/topic-messages.ts'
-import { expand } from '../wire/topic-messages.ts'
+import { expand, topicKinds } from '../wire/topic-messages.ts'
 import { GroupCounts } from './group-counts.ts'
+import type { HeapRoom } from './heap-room.ts'
 import { Inspection } from './inspection.ts'
 import { Logins } from './logins.ts'
 import { noteSpeaker } from './lost-signals.ts'
@@ -69,6 +67,7 @@ export class Hub implements Topics {
     loginLeaseMs: number
     /** See Answering. Pages that wait for their turn have half as much, and so have backlogs. */
     longAnswerBytes?: number
+    heapRoom?: HeapRoom
     post: Post
     /** The other members. */
     nodes(): Iterable<NodeIndex>
@@ -179,7 +178,7 @@ export class Hub implements Topics {
     if (command.kind === 'sub') {
       // Only the owner knows for certain whether the session is attached: it may be about to detach it.
       const entering = this.#proxies.arrive(from, request)
-      if (entering === null) return this.#requests.say(from, request, tooManyAttached, done)
+      if ('code' in entering) return this.#requests.say(from, request, entering, done)
       const whole = this.#withMissed(from, topic, command)
       const marked = from.isBackground ? { ...whole, background: true } : whole
       return this.#groupCounts.check(from, topic, marked, (checked, until) =>

@@ -2,6 +2,7 @@ import { sometimes } from '../assert.ts'
 import { P } from '../chat/access-mode.ts'
 import type { SessionId } from '../chat/command.ts'
 import type { DataEvent } from '../chat/event.ts'
+import type { CtrlPart } from '../chat/replies.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -9,8 +10,8 @@ import { clientTopicName, kindOf, meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
-import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
-import { AttachedTopics } from './attached-topics.ts'
+import type { Clock, Timers } from '../ports.ts'
+import { AttachedTopics, noHeapRoom, tooManyAttached } from './attached-topics.ts'
 import { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
 import type { AskEntity } from './cards.ts'
@@ -28,8 +29,8 @@ import { Reports } from './reports.ts'
 import type { Subscriber, TopicRequest } from './topics.ts'
 import { WatchCalls } from './watch-calls.ts'
 import { WatchCosts } from './watch-costs.ts'
+import type { WatchCostsDeps } from './watch-costs.ts'
 import { Watches } from './watches.ts'
-import type { WorkDebts } from './work-debts.ts'
 
 /** Pause before an owner that did not answer is asked again, ms. */
 const retryMs = 50
@@ -40,6 +41,15 @@ const brokenRetryMs = 2_000
  * it leaves without them.
  */
 const maxWatchMs = 2_000
+
+interface ProxiesDeps extends WatchCostsDeps {
+  readonly partitions: number
+  readonly post: Post
+  readonly calls: Calls
+  readonly ask: AskEntity
+  readonly timers: Timers
+  readonly backlogs: ProxyDeps['backlogs']
+}
 
 /**
  * The proxy topics of this node: which session is attached where, and who watches what. Keeps the
@@ -60,19 +70,7 @@ export class Proxies {
   readonly #proxies = new Map<TopicName, ProxyTopic>()
   readonly #attached: AttachedTopics
 
-  constructor(deps: {
-    partitions: number
-    post: Post
-    calls: Calls
-    ask: AskEntity
-    clock: Clock
-    timers: Timers
-    logger: Logger
-    metrics: Metrics
-    backlogs: ProxyDeps['backlogs']
-    debts: WorkDebts
-    longAnswerBytes?: number
-  }) {
+  constructor(deps: ProxiesDeps) {
     this.#count = deps.partitions
     this.#post = deps.post
     this.#calls = deps.calls
@@ -118,6 +116,7 @@ export class Proxies {
       after: (ms, task) => void timers.after(ms, task),
       lostChanges,
       costs: new WatchCosts(deps),
+      heapRoom: deps.heapRoom,
     })
     this.#deps = {
       now: () => clock.now(),
@@ -135,11 +134,7 @@ export class Proxies {
       ownRights: (uid, mode) => this.#watches.hide(uid, (mode & P) === 0),
       seesOthers: (uid) => this.#proxies.get(meTopic(uid))?.rights.has(uid, P) === true,
       evicted: (subscriber, topic) => this.#evicted(subscriber, topic),
-      idle: (topic) => {
-        if (this.#isCurrent(topic)) this.#proxies.delete(topic.name)
-        this.#reports.remove(topic)
-        deps.backlogs.recount(topic, null)
-      },
+      idle: (topic) => this.#remove(topic),
     }
   }
 
@@ -177,9 +172,10 @@ export class Proxies {
     return this.#proxies.get(topic)?.sessions.get(sid)?.isInChannel === true
   }
 
-  /** A session is about to enter. What is streamed from now on waits for it. Null: its user has no room for more. */
-  arrive(from: Subscriber, request: TopicRequest): Attachment | null {
-    if (!this.#attached.add(from, request.topic)) return null
+  /** A session is about to enter. What is streamed from now on waits for it. If there is no room for it, returns the answer. */
+  arrive(from: Subscriber, request: TopicRequest): Attachment | CtrlPart {
+    if (!this.#attached.fitsHeap(from, request.topic)) return noHeapRoom
+    if (!this.#attached.add(from, request.topic)) return tooManyAttached
     const proxy = this.#proxy(request.topic)
     this.#reports.use(proxy)
     let attachment = proxy.sessions.get(from.sid)
@@ -346,6 +342,12 @@ export class Proxies {
       this.#reports.add(proxy)
     }
     return proxy
+  }
+
+  #remove(proxy: ProxyTopic): void {
+    if (this.#isCurrent(proxy)) this.#proxies.delete(proxy.name)
+    this.#reports.remove(proxy)
+    this.#deps.backlogs.recount(proxy, null)
   }
 
   /**

@@ -45,7 +45,7 @@ export interface Subscriber {
   mayApproach?(): boolean
   /** Counts something as an open request until the result is called. Missing: nobody waits for its end. */
   begin?(isBarrier: boolean, isTimed: boolean): () => void
-  /** Closes the connection: too much waits for its client, or the node has no room for its watches. Missing: it is never slow. */
+  /** Closes the connection: too much waits for its client, or the node has no room for its topics. Missing: it is never slow. */
   tooSlow?(): void
   /** The client speaks another protocol, and a translator attaches for it. Missing: it does not. */
   readonly isTranslated?: boolean

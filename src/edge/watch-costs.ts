@@ -3,6 +3,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { MemoryShare, SeldomLines } from '../limits.ts'
 import type { Clock, Counter, Logger, Metrics } from '../ports.ts'
 import { Advances } from './advances.ts'
+import type { HeapRoom } from './heap-room.ts'
 import { work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
 
@@ -20,6 +21,8 @@ export interface WatchCostsDeps {
   readonly metrics: Metrics
   /** See Answering. The watches of long lists have twice as much. */
   readonly longAnswerBytes?: number
+  /** Missing: no heap is ever full. */
+  readonly heapRoom?: HeapRoom
 }
 
 /** One small request can cause thousands of watches. So their user pays for the work, and long lists share a bound of memory (P10). */

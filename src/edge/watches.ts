@@ -5,8 +5,10 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Watcher } from '../wire/topic-messages.ts'
 import { isRoot } from './addressee.ts'
+import type { HeapRoom } from './heap-room.ts'
 import type { LostChanges } from './lost-changes.ts'
 import type { Subscriber } from './topics.ts'
+import { watchBytes } from './watch-costs.ts'
 import type { WatchCosts } from './watch-costs.ts'
 
 /** Pause before a user's list is read again after a failure, ms. */
@@ -66,6 +68,7 @@ export interface WatchesDeps {
   after(ms: number, task: () => void): void
   readonly lostChanges: Pick<LostChanges, 'add' | 'entered' | 'forget'>
   readonly costs: Pick<WatchCosts, 'admits' | 'release' | 'charge' | 'whenPaid'>
+  readonly heapRoom?: HeapRoom | undefined
 }
 
 /**
@@ -81,6 +84,7 @@ export class Watches {
 
   constructor(deps: WatchesDeps) {
     this.#deps = deps
+    deps.heapRoom?.whenFull((mayKeep) => this.#closeAbove(mayKeep))
   }
 
   get size(): number {
@@ -257,10 +261,21 @@ export class Watches {
 
   /** False: the node has no room for so many topics. The user's sessions would miss news, so they are closed. */
   #makeRoom(uid: UserId, watching: Watching, topics: number): boolean {
-    const sessions = [...watching.sessions.values()]
-    if (sessions.some(isRoot) || this.#deps.costs.admits(uid, topics)) return true
-    for (const session of sessions) session.tooSlow?.()
+    if (hasRoot(watching)) return true
+    // Who has their list keeps it while a heap is only tight: it is read again at each failover, and strangers can add to it.
+    const fitsHeap =
+      watching.isListed || this.#deps.heapRoom?.admits(topics, topics * watchBytes) !== false
+    if (fitsHeap && this.#deps.costs.admits(uid, topics)) return true
+    closeSessions(watching)
     return false
+  }
+
+  #closeAbove(mayKeep: number): number {
+    const heavy = [...this.#watchers.values()].filter(
+      (it) => it.topics.size > mayKeep && !hasRoot(it),
+    )
+    for (const watching of heavy) closeSessions(watching)
+    return heavy.length
   }
 
   /** `isNew`: the user's sessions have had their list without this topic, so the owner of a p2p must say who is online. */
@@ -336,6 +351,14 @@ export class Watches {
     if (isHere && (watching.changed !== null || watching.unknown.size > 0)) return
     for (const ready of watching.waiting.splice(0)) ready()
   }
+}
+
+function hasRoot({ sessions }: Watching): boolean {
+  return [...sessions.values()].some(isRoot)
+}
+
+function closeSessions({ sessions }: Watching): void {
+  for (const session of sessions.values()) session.tooSlow?.()
 }
 
 function faceOf(uid: UserId, watching: Watching): Watcher {

@@ -89,7 +89,7 @@ export class ClientSide {
       self: deps.identity.index,
       taken: () => this.#clients.taken,
       // The edges beside this node say how full they are.
-      ready: () => count === 0 && deps.ready(),
+      ready: () => count === 0 && takesClients(deps),
     })
     const { index: self, bootId } = deps.identity
     this.#polls = new PeerPollRelay({
@@ -234,9 +234,14 @@ function clientServerOf(
     polls,
     protocols: protocolsOf(deps),
     limits: deps.node.beside?.limits,
-    ready: () => deps.ready(),
+    ready: () => takesClients(deps),
   })
   return clients
+}
+
+/** A node whose heap is full stays ready: it still serves its sessions and its partitions. */
+function takesClients(deps: ClientSideDeps): boolean {
+  return deps.ready() && deps.topics.heapRoom.takesClients
 }
 
 /** Those that are told where to listen. The others cost nothing. */

@@ -12,9 +12,9 @@ import { Lifecycle, runStartPlan, runStopPlan, withDeadline } from './lifecycle.
 import type { LifecycleDeps, LifecycleStep } from './lifecycle.ts'
 import { IdleMemory, shrinker, tuneHeap } from './idle-memory.ts'
 import { openLog } from './log.ts'
-import { divideMachine, machineWarnings, readMachine } from '../config/machine-limits.ts'
+import { divideMachine, heapLimit, machineWarnings, readMachine } from '../config/machine-limits.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
-import { watchHeap } from '../admin/heap-watch.ts'
+import { realHeap, watchHeap } from '../admin/heap-watch.ts'
 import { MetricRegistry } from '../admin/metrics.ts'
 import { changedOptions, shownOptions } from '../config/options.ts'
 import type { RunningNode, StartNode } from './running-node.ts'
@@ -320,6 +320,7 @@ export class NodeRun {
       certificates: this.#certificates!,
       version: packageVersion(),
       shares: this.#shares!,
+      heap: realHeap(heapLimit()),
       space: this.#space!,
       beside: this.#beside,
       spans: this.#spans,

@@ -1,4 +1,4 @@
-import type { Logger, Metrics } from '../ports.ts'
+import type { Heap, Logger, Metrics } from '../ports.ts'
 import type { MetricValues } from '../admin/metrics.ts'
 import type { Administration } from '../admin/administration.ts'
 import type { Backups } from '../backup/backups.ts'
@@ -26,6 +26,7 @@ export interface NodeDeps extends System {
   readonly version: string
   /** What of the machine clients, caches and the node itself may use. */
   readonly shares: NodeShares
+  readonly heap: Heap
   /** The free space of the data folder. */
   readonly space: DiskSpace
   /** For an edge that a data node on this machine has started. */

@@ -1,4 +1,5 @@
 import { Gate } from '../backup/gate.ts'
+import { HeapRoom } from '../edge/heap-room.ts'
 import { Hub } from '../edge/hub.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
@@ -8,7 +9,7 @@ import { waitWhile } from '../limits.ts'
 import { TopicOwner } from '../owner/topic-owner.ts'
 import type { BootId } from '../peer/identity.ts'
 import { MainWriters } from '../placement/main-writers.ts'
-import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
+import type { Clock, Heap, Logger, Metrics, Timers } from '../ports.ts'
 import type { PublishSpans } from './publish-spans.ts'
 import { BusyTopics } from './busy-topics.ts'
 import { TopicTrace } from './topic-trace.ts'
@@ -43,6 +44,8 @@ export interface TopicLayerDeps {
   readonly loginLeaseMs: number
   /** Memory for the long answers of slow clients, bytes. Missing: any. */
   readonly longAnswerBytes?: number
+  /** Missing: it is never full. */
+  readonly heap?: Heap
 }
 
 /**
@@ -52,6 +55,7 @@ export interface TopicLayerDeps {
 export class TopicLayer {
   readonly hub: Hub
   readonly owner: TopicOwner
+  readonly heapRoom: HeapRoom
   /** Holds back all messages while a backup takes a cut. */
   readonly gate = new Gate<TopicMessage>((from, m) => this.#deliver(from, m))
 
@@ -80,7 +84,8 @@ export class TopicLayer {
       if (to !== self) this.#count(self, m)
       return deps.post(to, m)
     }
-    this.hub = new Hub({ ...deps, post })
+    this.heapRoom = new HeapRoom({ ...deps, isOwner: () => this.owner.led.length > 0 })
+    this.hub = new Hub({ ...deps, post, heapRoom: this.heapRoom })
     this.owner = new TopicOwner({
       ...deps,
       post,
@@ -98,7 +103,12 @@ export class TopicLayer {
   }
 
   /** The kinds of messages that `receive` takes. */
-  static readonly kinds: readonly number[] = [...ownerKinds, ...edgeKinds, topicKinds.acceptedRun]
+  static readonly kinds: readonly number[] = [
+    ...ownerKinds,
+    ...edgeKinds,
+    topicKinds.acceptedRun,
+    topicKinds.heap,
+  ]
 
   receive(from: NodeIndex, m: TopicMessage): void {
     if (this.gate.isHeld) this.gate.receive(from, m)
@@ -114,6 +124,7 @@ export class TopicLayer {
     if (this.#spans !== null) this.#spans.received(this.#self, from, m)
     this.#count(from, m)
     if (isForOwner[m[0]] === true) this.owner.receive(from, m as OwnerMessage)
+    else if (m[0] === topicKinds.heap) this.heapRoom.heard(from, m)
     else this.hub.receive(from, m as EdgeMessage)
   }
 
@@ -155,6 +166,7 @@ export class TopicLayer {
   }
 
   close(): void {
+    this.heapRoom.close()
     this.hub.close()
   }
 }

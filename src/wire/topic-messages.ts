@@ -46,6 +46,7 @@ export const topicKinds = {
   reporting: 44,
   publishRun: 45,
   acceptedRun: 46,
+  heap: 47,
 } as const
 
 export type ActorTuple = readonly [
@@ -199,10 +200,7 @@ export type Page = readonly [
   /** Of all messages that were read for it, also those that a search did not want. Undefined from older nodes. */
   bytes?: number,
 ]
-/**
- * owner → every node where somebody listens, in the order of commits. Messages travel as
- * PageMessage.
- */
+/** owner → every node where somebody listens, in the order of commits. Messages travel as PageMessage. */
 export type Events = readonly [
   25,
   topic: TopicName,
@@ -317,6 +315,8 @@ export type Revoked = readonly [
 ]
 /** Sent to every node (edge/pressure.ts). Nodes of version 0.1.0 ignore it; those up to 0.3.3 know no `isHeavy`. */
 export type StrainMessage = readonly [41, isLate: boolean, isWaitedFor: boolean, isHeavy?: boolean]
+/** owner → every node: how many topics a user may hold (edge/heap-room.ts). Nodes up to 0.3.29 ignore it. */
+export type HeapMessage = readonly [47, mayTake: number, mayKeep: number]
 
 /**
  * edge → owner: users, groups or files of a partition behind `after`, in the order of their keys; '': from the
@@ -371,7 +371,7 @@ export type EdgeMessage =
   | EntityList
   | StrainMessage
 
-export type TopicMessage = OwnerMessage | EdgeMessage | AcceptedRun
+export type TopicMessage = OwnerMessage | EdgeMessage | AcceptedRun | HeapMessage
 
 export const ownerKinds: readonly OwnerMessage[0][] = [
   20, 21, 26, 28, 29, 30, 31, 32, 34, 39, 42, 44, 45,

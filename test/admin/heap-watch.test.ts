@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, onTestFinished, test } from 'vitest'
-import { watchHeap } from '../../src/admin/heap-watch.ts'
+import { realHeap, watchHeap } from '../../src/admin/heap-watch.ts'
 import { countingMetrics } from '../session/edge-fixture.ts'
 
 test('the gauge of the heap follows what is alive', async () => {
@@ -17,4 +17,18 @@ test('the gauge of the heap follows what is alive', async () => {
   held.pop()
   await expect.poll(liveMb, patient).toBeLessThan(full - 60)
   expect(values.get('heap_limit_bytes')).toBe(1_000)
+})
+
+test('a process that makes no garbage learns by measuring that memory is free again', async () => {
+  const heap = realHeap(1e6)
+  let liveMb = 0
+  onTestFinished(heap.watch((share) => (liveMb = share)))
+  const measured = (): Promise<number> => new Promise((done) => heap.measure(() => done(liveMb)))
+  const patient = { timeout: 10_000 }
+  const held = [Array<number>(10_000_000).fill(0.5)]
+  await measured()
+  await expect.poll(measured, patient).toBeGreaterThan(80)
+  const full = await measured()
+  held.pop()
+  await expect.poll(measured, patient).toBeLessThan(full - 60)
 })

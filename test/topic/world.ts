@@ -1,10 +1,8 @@
-import type { AuthLevel, SessionId } from '../../src/chat/command.ts'
-import type { Command, Json } from '../../src/chat/command.ts'
+import type { AuthLevel, Command, Json, SessionId } from '../../src/chat/command.ts'
 import type { NodeIndex } from '../../src/ids/node-index.ts'
 import { newUserDefaults } from '../../src/chat/rights.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
-import { clientTopicName, meTopic } from '../../src/ids/topic-name.ts'
-import type { TopicName } from '../../src/ids/topic-name.ts'
+import { clientTopicName, meTopic, type TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import type { DeliveryOptions } from '../../src/partition/deliveries.ts'
 import { Partition } from '../../src/partition/partition.ts'
@@ -22,6 +20,7 @@ import { JoiningLinks } from './joining-links.ts'
 import { WorldGroup } from './world-group.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { ampleMemory } from '../partition/memory.ts'
+import { SetHeap } from './set-heap.ts'
 
 export const partitions = 4
 
@@ -145,12 +144,13 @@ export class WorldNode {
   /** Each closes a connection of a client. */
   readonly sockets = new Set<() => void>()
   readonly store: MemoryStore
+  readonly heap = new SetHeap()
   readonly #partitions = new Map<number, Partition>()
   /** Counts from the next election on. */
   readonly outside: { deliveries: DeliveryOptions | null } = { deliveries: null }
 
   constructor(index: NodeIndex, world: World, aheadMs = 0, store?: MemoryStore) {
-    const { outside } = this
+    const { outside, heap } = this
     this.index = index
     const { time, partitions } = world
     this.clock = time.ahead(aheadMs)
@@ -171,6 +171,7 @@ export class WorldNode {
       presenceGraceMs: 1_000,
       loginLeaseMs: world.leaseMs,
       longAnswerBytes: world.longAnswerBytes,
+      heap,
     })
     this.hub = this.topics.hub
     this.owner = this.topics.owner
