@@ -54,13 +54,18 @@ export class Accounts {
 
   /** `who`: a user id, an external id (`shop:42`) or a login name. */
   async find(who: string): Promise<UserId> {
+    const holder = await this.holder(who)
+    if (holder === null) throw noUser(who)
+    return holder
+  }
+
+  /** As `find`. Null: there is no such user. */
+  async holder(who: string): Promise<UserId | null> {
     const uid = parseUserId(who)
     if (uid !== null) return uid
     const name = uniqueNameKey(hasExternalSource(who) ? who : `basic:${normalName(who)}`)
     const found = await this.order(name, { kind: 'name-find' })
-    const holder = typeof found === 'string' ? parseUserId(found) : null
-    if (holder === null) throw noUser(who)
-    return holder
+    return typeof found === 'string' ? parseUserId(found) : null
   }
 
   /**

@@ -255,8 +255,9 @@ export class ApiServer {
       return run(id, { idempotencyKey: keyForTopic(write, id) })
     }
     const carryOut = async (id: string): Promise<Json> => {
+      const same = await this.#once.withFirstUser(write, params, one, api.accounts)
       try {
-        return (await run(id)) as Json
+        return (await run(id, { params: same })) as Json
       } catch (error) {
         const isGone = error instanceof Problem && error.status === 404
         if (isGone && one.ifGone !== undefined) return one.ifGone
@@ -264,7 +265,7 @@ export class ApiServer {
       }
     }
     const done = await (kept === undefined
-      ? this.#once.run(write, () => one.extendId?.(api, mint(), params) ?? mint(), carryOut)
+      ? this.#once.run(write, mint, carryOut)
       : this.#once.firstUpload(write, kept as StoredUpload))
     if (done.repeated) repeated()
     return done.answer

@@ -8,7 +8,10 @@ import type { IdempotencyKey } from '../chat/sent-keys.ts'
 import { Unanswered } from '../edge/topics.ts'
 import type { Topics } from '../edge/topics.ts'
 import { murmur3 } from '../ids/routing-key.ts'
+import { parseUserId } from '../ids/user-id.ts'
 import type { Clock, Logger } from '../ports.ts'
+import type { Accounts } from './accounts.ts'
+import type { ApiCall, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
 
 const maxKeyLength = 255
@@ -50,24 +53,36 @@ export class OnceOnly {
   /** `repeated`: the answer is that of an earlier attempt. */
   async run(
     request: WriteRequest,
-    mint: () => string | Promise<string>,
+    mint: () => string,
     carryOut: (id: string) => Promise<Json>,
   ): Promise<{ readonly answer: Json; readonly repeated: boolean }> {
-    const { app, idempotencyKey, text, appSecret } = request
-    if (idempotencyKey === undefined)
-      return { answer: await carryOut(await mint()), repeated: false }
-    const key = hashOf(`${app} ${idempotencyKey}`)
-    const entity = keyEntityName(murmur3(key, 0) % keyEntities)
-    const own = { key, request: hashOf(text, appSecret), id: await mint(), at: this.#clock.now() }
-    const first = await this.#topics.order(entity, { kind: 'key-begin', first: own })
-    if (first instanceof Unanswered) throw new Problem(first.why)
-    const { request: known, id, answer: stored } = first as KeyedRequest
-    // Nodes of 0.3.8 store the hash without a secret.
-    if (known !== own.request && known !== hashOf(text)) throw new Problem('key-of-another-request')
+    const own = mint()
+    if (request.idempotencyKey === undefined)
+      return { answer: await carryOut(own), repeated: false }
+    const { key, id, answer: stored } = await this.#begin(request, own)
     if (stored !== undefined) return { answer: stored, repeated: true }
     const answer = await carryOut(id)
-    this.#end(entity, key, answer)
-    return { answer, repeated: id !== own.id }
+    this.#end(key, answer)
+    return { answer, repeated: id !== own }
+  }
+
+  /**
+   * A name may pass to somebody else. So the parts of a path come back with the id of the user whom the first attempt found,
+   * which is stored under a second key. For a call that deletes, to find nobody is a success, and so is stored, too.
+   */
+  async withFirstUser(
+    request: WriteRequest,
+    params: ApiCall<never>['params'],
+    { ifGone }: Operation,
+    accounts: Accounts,
+  ): Promise<ApiCall<never>['params']> {
+    const [{ idempotencyKey }, { user }] = [request, params]
+    if (idempotencyKey === undefined || user === undefined || parseUserId(user) !== null)
+      return params
+    const found = await accounts.holder(user)
+    if (found === null && ifGone === undefined) return params
+    const second = { ...request, idempotencyKey: `${idempotencyKey}\nuser` } // no header has a line break
+    return { ...params, user: (await this.#begin(second, found ?? '')).id }
   }
 
   /** Each attempt has stored a file, and all answer with the first. That answer is its id, so the two are kept in one step. */
@@ -80,9 +95,22 @@ export class OnceOnly {
     )
   }
 
+  /** What the first attempt has stored. If this is the first: `id`. */
+  async #begin(request: WriteRequest, id: string): Promise<KeyedRequest> {
+    const { app, idempotencyKey, text, appSecret } = request
+    const key = hashOf(`${app} ${idempotencyKey}`)
+    const own = { key, request: hashOf(text, appSecret), id, at: this.#clock.now() }
+    const answer = await this.#topics.order(entityOf(key), { kind: 'key-begin', first: own })
+    if (answer instanceof Unanswered) throw new Problem(answer.why)
+    const first = answer as KeyedRequest
+    // Nodes of 0.3.8 store the hash without a secret.
+    if (first.request === own.request || first.request === hashOf(text)) return first
+    throw new Problem('key-of-another-request')
+  }
+
   /** Nobody waits for it: if it is lost, a repetition works with the same id and comes to the same answer. */
-  #end(entity: string, key: string, answer: Json): void {
-    this.#topics.order(entity, { kind: 'key-end', key, answer }).catch((error: unknown) => {
+  #end(key: string, answer: Json): void {
+    this.#topics.order(entityOf(key), { kind: 'key-end', key, answer }).catch((error: unknown) => {
       this.#logger.error({ error: String(error) }, 'an answer could not be kept')
     })
   }
@@ -103,6 +131,10 @@ export function keyForTopic(
 ): IdempotencyKey {
   const whole = hashOf(idempotencyKey === undefined ? id : `${app} ${idempotencyKey}`)
   return { key: whole.slice(0, 16), request: crc32(text) }
+}
+
+function entityOf(key: string): string {
+  return keyEntityName(murmur3(key, 0) % keyEntities)
 }
 
 /** 128 bits of SHA-256, or of its HMAC under `secret`, hexadecimal. */

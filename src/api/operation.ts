@@ -89,8 +89,6 @@ export interface Operation {
   readonly ifGone?: { readonly [key: string]: Json }
   /** The kind of id that a write needs. Missing: any. */
   readonly mints?: keyof IdSource
-  /** Adds to that id what must be the same for all attempts. */
-  readonly extendId?: (api: Api, id: string, params: ApiCall<never>['params']) => Promise<string>
   /** The topic remembers the idempotency key, in the entry of the change. Missing: OnceOnly does. */
   readonly isKeyedByTopic?: true
   /** As a GET, it needs no idempotency key, and its answer is kept nowhere. */

@@ -14,7 +14,6 @@ import { limitedFeature, validatedFeature } from '../session/token.ts'
 import { anyJson, maybe, operation, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { noUser } from './accounts.ts'
-import { isClosed } from './acting.ts'
 import { checkPublic } from './check-public.ts'
 import { Problem } from './problem.ts'
 
@@ -249,16 +248,6 @@ const token = operation<{ readonly lifetimeS?: number; readonly renewable?: bool
   },
 })
 
-/** A deletion frees the name. So its id says who had that, if anybody, and no repetition meets the next holder. */
-async function withHolder(api: Api, id: string, { user = '' }: ApiCall<never>['params']) {
-  try {
-    return `${id} ${await api.accounts.find(user)}`
-  } catch (error) {
-    if (!isClosed(error)) throw error
-    return `${id} `
-  }
-}
-
 /** What is done to an account as a whole. */
 function change(
   method: 'POST' | 'DELETE',
@@ -273,13 +262,11 @@ function change(
     says,
     params,
     answer: changed,
-    ...(method === 'DELETE' ? { ifGone: { changed: false }, extendId: withHolder } : {}),
+    ...(method === 'DELETE' ? { ifGone: { changed: false } } : {}),
     mints: 'session',
     async run(api, { by: admin, id: key, params: { user = '' } }) {
-      const [, holder = user] = key.split(' ')
-      if (holder === '') throw noUser(user)
       const order = request({ admin, key })
-      const answer = await api.accounts.order(await api.accounts.find(holder), order)
+      const answer = await api.accounts.order(await api.accounts.find(user), order)
       if (answer === null) throw noUser(user)
       return { changed: answer !== false }
     },

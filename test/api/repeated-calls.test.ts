@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
+import type { Problem } from '../../src/api/problem.ts'
 import { Unanswered } from '../../src/edge/topics.ts'
 import { Scene } from '../conformance/topic.ts'
+import { pass } from '../topic/drawn-links.ts'
 import { Apis } from '../topic/drawn-programs.ts'
 import { whenDone } from '../topic/operator.ts'
 
@@ -64,4 +66,31 @@ test('a new user is there with the answer, also while facts between partitions a
     const user = await make(name)
     expect(await call(`POST /v1/users/${name}/tokens`)).toMatchObject({ user })
   }
+})
+
+test('no repeated call meets the next user of the name in its path', async () => {
+  const { world, call, make, first, ben } = await shop()
+  const { topic } = await call('POST /v1/groups', { owner: ben })
+  const calls = [
+    await first(`PUT /v1/groups/${topic}/members/shop:ann`, { rights: 'JRW' }),
+    await first(`DELETE /v1/groups/${topic}/members/shop:ann`),
+    await first('PATCH /v1/users/shop:ann', { public: { fn: 'the first' } }),
+    await first('POST /v1/users/shop:ann/suspend'),
+  ]
+  await call('DELETE /v1/users/shop:ann')
+  await pass(world, 1_000)
+  await make('shop:ann')
+  for (const { repeat } of calls)
+    await repeat().catch((error: Problem) => expect(error.status).toBe(404))
+  const { state, topics, public: shown } = await call('GET /v1/users/shop:ann')
+  expect([state, topics, shown]).toEqual(['ok', [], undefined])
+})
+
+test('a name that nobody had is looked up again only if the call has failed', async () => {
+  const { call, make, first } = await shop()
+  const { repeat } = await first('DELETE /v1/users/shop:cat')
+  const suspend = () => call('POST /v1/users/shop:cat/suspend', {}, 'key')
+  await expect(suspend()).rejects.toMatchObject({ status: 404 })
+  await make('shop:cat')
+  expect([await repeat(), await suspend()]).toEqual([{ changed: false }, { changed: true }])
 })

@@ -42,6 +42,9 @@ export class Apis {
       clock,
       tokens,
       tokenLifetimeS: 1,
+      minLoginLength: 4,
+      minPasswordLength: 8,
+      hash: async () => 'hash',
     } as never as Api
     const [one, params] = operations.flatMap((it) => {
       const pattern = `^${it.method} ${it.path.replaceAll(/\{(\w+)\}/g, '(?<$1>[^/]+)')}$`
@@ -51,9 +54,9 @@ export class Apis {
     const text = JSON.stringify(body)
     const write = { app: app.id, idempotencyKey, text: line + text }
     const call = { app, by: app.id, params, query: {}, body, text, repeated() {} }
-    const run = (id: string): Promise<any> =>
+    const run = (id: string, more = {}): Promise<any> =>
       one
-        .run(api, { ...call, id, idempotencyKey: keyForTopic(write, id) } as never)
+        .run(api, { ...call, ...more, id, idempotencyKey: keyForTopic(write, id) } as never)
         .catch((error) => {
           if (error.status === 404 && one.ifGone !== undefined) return one.ifGone
           throw error
@@ -61,7 +64,9 @@ export class Apis {
     const next = mint[one.mints ?? 'session']
     if (one.method === 'GET' || one.changesNothing || one.isKeyedByTopic) return run(next())
     const once = new OnceOnly({ topics: hub, clock, logger: silentLogger })
-    return (await once.run(write, () => one.extendId?.(api, next(), params!) ?? next(), run)).answer
+    const carryOut = async (id: string) =>
+      run(id, { params: await once.withFirstUser(write, params ?? {}, one, accounts) })
+    return (await once.run(write, next, carryOut)).answer
   }
 }
 
@@ -108,9 +113,9 @@ class Program {
     const user = [...users].find((it) => it.name === name)
     const add = ({ user: uid }: any) => users.add({ name, uid, state: 'ok', fn })
     if (user === undefined) return [['POST /v1/users', { externalId: name, public: { fn } }, add]]
-    // An attempt that is held up looks names up anew (api.md), so most calls have the id.
     const { uid } = user
-    const path = `/v1/users/${uid}`
+    const who = this.#dice.pick([uid, name])
+    const path = `/v1/users/${who}`
     if (user.state === 'susp') return [[`POST ${path}/resume`, {}, () => (user.state = 'ok')]]
     const steps: Step[] = [
       [`POST /v1/users/${name}/tokens`, {}],
@@ -128,13 +133,13 @@ class Program {
       [`PATCH ${at}`, { public: { fn } }, () => (group.fn = fn)],
       members.has(user)
         ? [`POST /v1/topics/${group.topic}/messages`, send, () => group.last++]
-        : [`PUT ${at}/members/${uid}`, {}, () => members.add(user)],
+        : [`PUT ${at}/members/${who}`, {}, () => members.add(user)],
     )
     if (user === group.owner) return steps
     if (members.has(user))
-      steps.push([`DELETE ${at}/members/${uid}`, {}, () => members.delete(user)])
+      steps.push([`DELETE ${at}/members/${who}`, {}, () => members.delete(user)])
     if (members.has(user) && !this.#hasManaged)
-      steps.push([`PUT ${at}/owner/${uid}`, {}, () => (group.owner = user)])
+      steps.push([`PUT ${at}/owner/${who}`, {}, () => (group.owner = user)])
     const remove = () => [users.delete(user), members.delete(user), this.#deleted.push(uid)]
     return [
       ...steps,
