@@ -239,10 +239,14 @@ export class User implements Entity {
     return { ...result, outbox: [...result.outbox, ...free] }
   }
 
-  /** The same account again is a retry. */
+  /** The same account again is a retry. If it was deleted since, the retry has claimed its name anew. */
   #begin(account: NewAccount, env: Env): EntityResult {
     const known = this.#record.account
-    if (known !== null) return respond(known.created === account.at ? 'ok' : 'taken')
+    if (known !== null) {
+      const name = account.login === undefined ? account.externalId : `basic:${account.login}`
+      const free = known.state === 'del' && name ? [nameFree(this.name, known, name)] : []
+      return respond(known.created === account.at ? 'ok' : 'taken', free)
+    }
     this.#record.begin(account)
     const target: TopicName = meTopic(this.name)
     const outbox: OutboxItem[] = account.tags.map((tag) => {

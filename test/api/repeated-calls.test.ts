@@ -68,6 +68,20 @@ test('a new user is there with the answer, also while facts between partitions a
   }
 })
 
+test.for([{ externalId: 'shop:cat' }, { login: 'cathy', password: 'long enough' }])(
+  'the repeated creation of a user who was deleted leaves the name free: %j',
+  async (body) => {
+    const { world, call, first } = await shop()
+    const { user, repeat } = await first('POST /v1/users', body)
+    await call(`DELETE /v1/users/${user}`)
+    await pass(world, 1_000)
+    expect(await repeat()).toEqual({ user })
+    await pass(world, 1_000)
+    expect((await call(`GET /v1/users/${user}`)).state).toBe('del')
+    expect((await call('POST /v1/users', body)).user).not.toBe(user)
+  },
+)
+
 test('no repeated call meets the next user of the name in its path', async () => {
   const { world, call, make, first, ben } = await shop()
   const { topic } = await call('POST /v1/groups', { owner: ben })
