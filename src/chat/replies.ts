@@ -123,3 +123,6 @@ export interface Draft {
 export function draft(...parts: ReplyPart[]): Draft {
   return { parts, events: [], outbox: [] }
 }
+
+/** The answer to a keyed change that comes again. Its caller sees `ok`; the audit log does not hear of it. */
+export const doneBefore: CtrlPart = { ...replies.ok }

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Problem } from '../../src/api/problem.ts'
+import { auditName } from '../../src/chat/audit.ts'
+import type { AuditEntry } from '../../src/chat/audit.ts'
 import { Unanswered } from '../../src/edge/topics.ts'
 import { Scene } from '../conformance/topic.ts'
 import { pass } from '../topic/drawn-links.ts'
@@ -66,6 +68,18 @@ test('a new user is there with the answer, also while facts between partitions a
     const user = await make(name)
     expect(await call(`POST /v1/users/${name}/tokens`)).toMatchObject({ user })
   }
+})
+
+test('a repeated change stands once in the audit log', async () => {
+  const { world, hub, call, first, ann } = await shop()
+  const { topic } = await call('POST /v1/groups', { owner: ann })
+  for (const path of [`users/${ann}`, `groups/${topic}`])
+    await (await first(`PATCH /v1/${path}`, { public: { fn: 'new' } })).repeat()
+  await pass(world, 1_000)
+  const month = auditName(world.node(1).clock.now())
+  const entries = await whenDone(world, hub.order(month, { kind: 'audit-list', skip: 0, limit: 9 }))
+  const changes = (entries as AuditEntry[]).filter(({ what }) => what === 'set')
+  expect(changes.map(({ whom }) => whom).sort()).toEqual([topic, ann])
 })
 
 test.for([{ externalId: 'shop:cat' }, { login: 'cathy', password: 'long enough' }])(
