@@ -58,10 +58,10 @@ async function subscribe(call: HttpCall, deps: PushRoutesDeps): Promise<void> {
   const device = deviceIn(body.bytes.toString('utf8'), deps)
   if (device === null) return refuse('malformed')
   const isRemoval = call.request.method === 'DELETE'
-  const topics = despiteClocks(deps.topics, deps.clock)
+  // A removal carries no time. If it is held up, it may end a later subscription; but no wrong clock keeps one alive.
   const done = await (isRemoval
-    ? topics.order(who.uid, { kind: 'device-remove', id: device.id, upTo: device.at })
-    : claimDevice(topics, who, device))
+    ? deps.topics.order(who.uid, { kind: 'device-remove', id: device.id })
+    : claimDevice(despiteClocks(deps.topics, deps.clock), who, device))
   if (done instanceof Unanswered) return refuse(done.why)
   if (done === 'taken') return refuse(done)
   if (done === null) return refuse('denied') // the account is suspended, or the login was revoked just now

@@ -77,19 +77,3 @@ test('a body that is too large or breaks off is the fault of its client alone', 
   client.close()
   await expect(handled[1]).resolves.toBeUndefined()
 })
-
-test('the end of a subscription carries its time, so one that is held up undoes no later one', async () => {
-  const orders: unknown[] = []
-  const clock = { now: () => 1_000 + orders.length, monotonic: () => 0 }
-  const order = async (_entity: string, request: object) => (orders.push(request), 'later')
-  const [, route] = pushRoutes({ topics: { order }, clock, publicKey: '', allowsPrivate: false })
-  await using edge = await TestEdge.open({}, [route!])
-  const keys = { p256dh: 'A'.repeat(87), auth: 'A'.repeat(22) }
-  const url = `http://127.0.0.1:${edge.port}/v0/push/subscription?apikey=${stockKey}`
-  const { status } = await fetch(url, {
-    method: 'DELETE',
-    headers: { authorization: `Token ${edge.token(await edge.user('ann'))}` },
-    body: JSON.stringify({ endpoint: 'https://push.example.org/1', keys }),
-  })
-  expect([status, orders]).toMatchObject([200, [{ upTo: 1_000 }, { upTo: 1_000, now: 1_001 }]])
-})
