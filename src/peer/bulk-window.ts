@@ -63,7 +63,7 @@ export class BulkWindow {
   heldBytes = 0
   readonly #deps: BulkWindowDeps
   readonly #held: Buffer[] = []
-  #flights: Flight[] = []
+  readonly #flights: Flight[] = []
   #sent = 0
   #arrived = 0
   /** Bytes that may be under way besides the share. Null: no report has come. A node of 0.3.29 makes none, and gets all at once. */
@@ -82,14 +82,15 @@ export class BulkWindow {
     this.#release()
   }
 
-  /** The receiver reports that it has got `total` bytes of the stream. */
+  /** The receiver reports that it has got `total` bytes of the stream. What cannot be true is ignored: it would spoil the windows of all streams. */
   arrived(total: number): void {
+    if (!(total >= this.#arrived && total <= this.#sent)) return
     const { arrivals } = this.#deps
     const bytes = total - this.#arrived
     const recent = arrivals.add(bytes, this.#deps.leastRttMs() + slackMs)
     this.#arrived = total
     const flight = this.#flights.find(({ end }) => end >= total)
-    this.#flights = this.#flights.filter(({ end }) => end > total)
+    while ((this.#flights[0]?.end ?? Infinity) <= total) this.#flights.shift()
     const part = flight && bytes > 0 ? (total - flight.own) / (arrivals.total - flight.all) : 0
     // A busy node answers late, too. But it reports a whole window at once, which a narrow line cannot have brought.
     const earned = gain * Math.max(part * recent, bytes)

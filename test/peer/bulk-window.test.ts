@@ -104,6 +104,16 @@ test('a stream that has had little to send keeps its window', () => {
   expect(window.heldBytes).toBe(0)
 })
 
+test.for([NaN, -1e9, 1e9])('a report of %s bytes changes nothing', (total) => {
+  const arrivals = new Arrivals({ monotonic: () => 0 })
+  const window = new BulkWindow({ arrivals, leastRttMs: () => 0, streams: () => 1, write() {} })
+  window.arrived(0)
+  window.send([chunk])
+  const { heldBytes } = window
+  window.arrived(total)
+  expect([window.heldBytes, arrivals.total]).toEqual([heldBytes, 0])
+})
+
 test('nothing is held back from a node that makes no reports', () => {
   const written: Buffer[] = []
   const window = new BulkWindow({
