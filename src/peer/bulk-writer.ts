@@ -125,6 +125,7 @@ export class BulkWriter {
     if (this.#isOpen) {
       const [kind, , arrived] = message
       if (kind === peerKinds.pong && typeof arrived === 'number') {
+        this.#deps.lastBulk.at = this.#lastHeard
         this.#window.arrived(arrived)
         this.#wake()
       }

@@ -131,6 +131,7 @@ export class Incoming {
   /** Tells the sender of a bulk stream how many bytes have come (bulk-window.ts). Nodes of 0.3.29 see only a sign of life in it. */
   #report(): void {
     this.#isReportDue = false
+    this.#deps.lastBulk.at = this.#deps.clock.monotonic()
     this.#reportedBytes = this.socket.bytesHeard
     this.socket.send([peerKinds.pong, 0, this.#reportedBytes - this.#handshakeBytes])
   }

@@ -31,6 +31,8 @@ export interface LinkDeps {
   readonly clock: Clock
   readonly random: Random
   readonly report: LinkReport
+  /** When bytes of a bulk stream were last reported, to this node or by it, monotonic ms. */
+  readonly lastBulk: { at: number }
   /** Compares wall clocks: each pong has the time of the node that answers. */
   readonly times: TimeExchange | undefined
   /** A node that knows the secret refused this one for good. */
@@ -96,7 +98,7 @@ export class PeerLink {
     return this.#roundTrips.averageMs
   }
 
-  /** The shortest of these times on this connection. */
+  /** The shortest of these times of late. */
   get leastRttMs(): number | undefined {
     return this.#roundTrips.leastMs
   }
@@ -281,7 +283,8 @@ export class PeerLink {
     // A pong without a question is a sign of life: the peer is receiving bytes.
     if (typeof asked !== 'number' || asked <= 0 || asked > now) return
     const took = now - asked
-    if (this.#roundTrips.add(took)) this.#deps.report.slow(this.target, took)
+    const isQuiet = this.#deps.lastBulk.at < asked
+    if (this.#roundTrips.add(took, isQuiet)) this.#deps.report.slow(this.target, took)
     this.#events.alive()
     const [, , agreed, machine, reach] = message
     if (isLogReach(reach)) this.#witnessed = reach

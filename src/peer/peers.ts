@@ -131,6 +131,7 @@ export class Peers {
       clock,
       random,
       report: new LinkReport(logger, metrics, clock),
+      lastBulk: { at: 0 },
       times: options.times,
       expelled: (reason, by) => handlers.expelled?.(reason, by),
     }
@@ -139,9 +140,7 @@ export class Peers {
       { clock, timers },
       metrics,
       this.#settings.maxLoopback,
-      (message) => {
-        handlers.message(self.index, message)
-      },
+      (message) => handlers.message(self.index, message),
     )
     this.#cancelTick = timers.every(this.#settings.pingEveryMs / 2, () => this.#tick())
   }

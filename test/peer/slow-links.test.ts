@@ -12,8 +12,19 @@ test.for<[string, number[], { isSlow: boolean; told: number }]>([
   ['that are short again', [...times(10, 900), 1], { isSlow: false, told: 1 }],
 ])('round trips %s', ([, all, expected]) => {
   const trips = new RoundTrips(300)
-  const told = all.filter((ms) => trips.add(ms)).length
+  const told = all.filter((ms) => trips.add(ms, true)).length
   expect({ isSlow: trips.isSlow, told }).toEqual(expected)
+})
+
+test.for<[string, { ms: number; isQuiet: boolean }, number]>([
+  ['rises when the way has become longer', { ms: 200, isQuiet: true }, 200],
+  ['does not rise with the queue of bulk streams', { ms: 200, isQuiet: false }, 50],
+  ['falls also beside bulk streams', { ms: 10, isQuiet: false }, 10],
+])('the shortest round trip %s', ([, { ms, isQuiet }, expected]) => {
+  const trips = new RoundTrips(300)
+  for (const first of times(15, 50)) trips.add(first, true)
+  for (let n = 0; n < 20; n++) trips.add(ms + (n % 3) * 100, isQuiet)
+  expect(trips.leastMs).toBe(expected)
 })
 
 test('a node says that a link is slow, and what helps', async () => {
