@@ -1,6 +1,6 @@
 import { rowOfRequest } from '../chat/entity-requests.ts'
 import type { EntityResponse, EntityRequest } from '../chat/ask.ts'
-import type { SessionId, SubCommand } from '../chat/command.ts'
+import type { SessionId } from '../chat/command.ts'
 import { replies } from '../chat/replies.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
@@ -33,6 +33,7 @@ import { Requests } from './requests.ts'
 import { Searches } from './search.ts'
 import { nullIfUnreadable, Unanswered } from './topics.ts'
 import type { Principal, Subscriber, TopicRequest, Topics } from './topics.ts'
+import { withMissed } from './with-missed.ts'
 import { WorkDebts, work } from './work-debts.ts'
 
 /** A request that is `retried` is asked again after this pause, ms. Each further pause is twice as long. */
@@ -179,7 +180,8 @@ export class Hub implements Topics {
       // Only the owner knows for certain whether the session is attached: it may be about to detach it.
       const entering = this.#proxies.arrive(from, request)
       if ('code' in entering) return this.#requests.say(from, request, entering, done)
-      const whole = this.#withMissed(from, topic, command)
+      const me = this.#proxies.get(meTopic(from.uid))?.sessions.get(from.sid)
+      const whole = withMissed(me?.invited, topic, command)
       const marked = from.isBackground ? { ...whole, background: true } : whole
       return this.#groupCounts.check(from, topic, marked, (checked, until) =>
         this.#requests.command(from, request, checked, entering, done, until),
@@ -193,25 +195,6 @@ export class Hub implements Topics {
     if (command.kind === 'pub') return this.#publishes.publish(from, request, command, true, done)
     this.#publishes.sendHeld(from.sid, request.topic)
     this.#requests.command(from, request, command, true, done)
-  }
-
-  /**
-   * A client that was called has the invitation, and perhaps nothing before it. When it then asks for what
-   * came later, it gets the last page of messages instead, as many as it asked for. It does not get the
-   * invitation again: stock apps would take it for another call, and refuse that.
-   */
-  #withMissed(from: Subscriber, topic: TopicName, command: SubCommand): SubCommand {
-    const invited = this.#proxies.get(meTopic(from.uid))?.sessions.get(from.sid)?.invited
-    const seq = invited?.get(topic)
-    const { get } = command
-    if (seq === undefined || get?.data?.since !== seq + 1) return command
-    invited?.delete(topic)
-    const others = [
-      { low: 1, hi: seq },
-      { low: seq + 1, hi: Number.MAX_SAFE_INTEGER },
-    ]
-    const ranges = seq === 1 ? others.slice(1) : others
-    return { ...command, get: { ...get, data: { ...get.data, ranges } } }
   }
 
   eased(sid: SessionId): void {
