@@ -170,7 +170,15 @@ export class Hub implements Topics {
     if (command.kind === 'pub') {
       return this.#publishes.publish(from, request, command, attached && attachment, done)
     }
-    if (command.kind !== 'note') this.#publishes.sendHeld(from.sid, topic)
+    if (command.kind === 'note')
+      return this.#requests.command(from, request, command, attached, done)
+    this.#publishes.behind(from, topic, done, this.#command.bind(this, from, request, done))
+  }
+
+  #command(from: Subscriber, request: TopicRequest, done: () => void): void {
+    const { command, topic } = request
+    const attachment = this.#proxies.get(topic)?.sessions.get(from.sid)
+    const attached = attachment?.live === true
     if (command.kind === 'leave' && !command.unsub) {
       if (kindOf(topic) === 'fnd') this.#search.forget(from.sid)
       if (attachment !== undefined) this.#proxies.depart(from.sid, topic)
@@ -193,7 +201,6 @@ export class Hub implements Topics {
   act(from: Subscriber, request: TopicRequest, done: () => void): void {
     const { command } = request
     if (command.kind === 'pub') return this.#publishes.publish(from, request, command, true, done)
-    this.#publishes.sendHeld(from.sid, request.topic)
     this.#requests.command(from, request, command, true, done)
   }
 

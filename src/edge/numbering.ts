@@ -4,6 +4,7 @@ import { producerIdAt, producerIdTime } from '../ids/producer-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Clock } from '../ports.ts'
+import { ProducerTurns } from './producer-turns.ts'
 import type { PublishWindow } from './publish-window.ts'
 
 /** Topics of which the edge keeps a session's numbers. Above: it forgets those unused for longest. */
@@ -76,15 +77,19 @@ export class Numbering {
     return numbers.producer
   }
 
+  /** What still waits is sent. */
   forget(sid: SessionId): void {
     for (const [topic, numbers] of this.#sessions.get(sid)?.topics ?? []) this.#end(topic, numbers)
     this.#sessions.delete(sid)
   }
 
   #end(topic: TopicName, numbers: Numbers): void {
-    numbers.whenAllAnswered(() =>
-      this.#ended({ topic, uid: numbers.uid, producer: numbers.producer }),
-    )
+    numbers.turns.behind(() => {
+      numbers.window?.goOn(true)
+      numbers.whenAllAnswered(() =>
+        this.#ended({ topic, uid: numbers.uid, producer: numbers.producer }),
+      )
+    })
   }
 
   /** Forgets topics without publishes under way. Returns false if there are none. */
@@ -122,6 +127,8 @@ export class Numbers {
   lastUse = 0
   /** Null unless the owner has had too much to do. */
   window: PublishWindow | null = null
+  /** Of all its publishes to the topic, also those that the client numbers. */
+  readonly turns: ProducerTurns
   readonly #clock: Clock
   /** Those without an answer, ascending. Answers mostly come in this order. */
   readonly #open: number[] = []
@@ -135,12 +142,13 @@ export class Numbers {
   constructor(uid: UserId, producer: string, clock: Clock) {
     this.uid = uid
     this.producer = producer
+    this.turns = new ProducerTurns(clock)
     this.#clock = clock
   }
 
   /** True if no publish is under way that may still be stored. */
   get isSettled(): boolean {
-    if (this.#open.length > 0 || this.window?.isEmpty === false) return false
+    if (this.#open.length > 0 || this.window?.isEmpty === false || !this.turns.isIdle) return false
     return this.#doubtful === null || this.#clock.monotonic() >= this.#doubtful.at + doubtMs
   }
 
@@ -153,8 +161,9 @@ export class Numbers {
     return this.#last
   }
 
-  /** Calls `then` when every attempt has its answer, which may be never. Begin no publish after this. */
+  /** Calls `then` when every attempt has its answer, which may be never; not if no number was used. Begin no publish after this. */
   whenAllAnswered(then: () => void): void {
+    if (this.#last === 0) return
     this.#onAllAnswered = then
     if (this.#open.length === 0 && !this.#hasStray) then()
   }

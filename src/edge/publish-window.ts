@@ -58,10 +58,10 @@ export class PublishWindow {
     return this.isEmpty && (isOld || this.#size >= limits.maxOutstandingPerSession)
   }
 
-  add(publish: HeldPublish): void {
-    const now = this.#clock.monotonic()
-    if (this.isEmpty && this.#hasRoom) return publish.send(limits.requestDeadlineMs)
-    this.#held.push({ publish, since: now })
+  /** `waitedMs`: for its turn (producer-turns.ts). */
+  add(publish: HeldPublish, waitedMs: number): void {
+    if (this.isEmpty && this.#hasRoom) return publish.send(limits.requestDeadlineMs - waitedMs)
+    this.#held.push({ publish, since: this.#clock.monotonic() - waitedMs })
     this.#count.add(1)
   }
 
@@ -106,7 +106,7 @@ export class PublishWindow {
   }
 }
 
-/** Counts the publishes that wait in all windows of a node. */
+/** Counts the publishes that wait on a node, in windows or for their turn. */
 export class HeldCount {
   readonly #gauge: Gauge
   value = 0

@@ -68,7 +68,7 @@ export class Publishes {
     this.#held = new HeldCount(
       deps.metrics.gauge(
         'publishes_held',
-        'Publishes that wait here because their owner had too much to do',
+        'Publishes that wait here because their owner had too much to do, or for those of another producer',
       ),
     )
   }
@@ -85,37 +85,100 @@ export class Publishes {
       from.deliver(replyMessage(addressee(from, request), replies.attachFirst, this.#clock.now()))
       return done()
     }
-    const { sendAt } = command
-    const isNumbered = command.producer !== ''
-    if (isNumbered || sendAt !== undefined) this.sendHeld(from.sid, request.topic)
-    if (sendAt !== undefined) return void this.#schedule(from, request, command, sendAt).then(done)
-    const numbers = isNumbered ? null : this.#numbering.of(from, request.topic)
-    if (numbers === undefined) return this.#refuse(from, request, done)
+    if (command.sendAt !== undefined)
+      return this.#later(from, request, command, command.sendAt, done)
+    // Each call of a program is a session of its own, with one publish.
+    const isCall = from.isProgram === true && command.producer !== ''
+    const own = isCall ? null : this.#numbering.of(from, request.topic)
+    if (own === undefined) return this.#refuse(from, request, done)
     const attachment = typeof place === 'object' ? place : null
-    if (numbers?.window?.isNeedless === true) numbers.window = null
-    if (numbers === null || numbers.window === null)
-      this.#send(from, request, command, attachment, numbers, limits.requestDeadlineMs, done)
-    else this.#hold(from, request, command, attachment, numbers, done)
+    if (own === null || own.turns.begin(from.uid, command.producer))
+      this.#go(from, request, command, attachment, own, 0, done)
+    else this.#awaitTurn(from, request, command, attachment, own, done)
   }
 
-  /** Empties the session's window, because its next request to the topic must not overtake what waits there. */
-  sendHeld(sid: SessionId, topic: TopicName): void {
-    if (this.#held.value > 0) this.#numbering.allOf(sid)?.get(topic)?.window?.goOn(true)
+  /** Calls `then` when the session's publishes to the topic have left, because its next request must not overtake them. */
+  behind(from: Subscriber, topic: TopicName, done: () => void, then: () => void): void {
+    const own = this.#numbering.allOf(from.sid)?.get(topic)
+    if (own === undefined) return then()
+    const mustWait = own.turns.hasWaiting
+    own.turns.behind(() => {
+      own.window?.goOn(true)
+      if (mustWait && from.hasEnded) done()
+      else then()
+    })
   }
 
-  /** A method of its own, so that other publishes do not pay for its closures. */
+  /** This and the next two are methods of their own, so that other publishes do not pay for their closures. */
+  #later(
+    from: Subscriber,
+    request: TopicRequest,
+    command: PubCommand,
+    at: number,
+    done: () => void,
+  ): void {
+    this.behind(
+      from,
+      request.topic,
+      done,
+      () => void this.#schedule(from, request, command, at).then(done),
+    )
+  }
+
+  #awaitTurn(
+    from: Subscriber,
+    request: TopicRequest,
+    command: PubCommand,
+    attachment: Attachment | null,
+    own: Numbers,
+    done: () => void,
+  ): void {
+    this.#held.add(1)
+    own.turns.wait({
+      uid: from.uid,
+      producer: command.producer,
+      go: (waitedMs) => {
+        this.#held.add(-1)
+        this.#go(from, request, command, attachment, own, waitedMs, done)
+      },
+      refuse: () => {
+        this.#held.add(-1)
+        this.#refuse(from, request, done)
+      },
+    })
+  }
+
   #hold(
     from: Subscriber,
     request: TopicRequest,
     command: PubCommand,
     attachment: Attachment | null,
-    numbers: Numbers,
+    own: Numbers,
+    waitedMs: number,
     done: () => void,
   ): void {
-    numbers.window?.add({
-      send: (forMs) => this.#send(from, request, command, attachment, numbers, forMs, done),
-      refuse: () => this.#refuse(from, request, done),
-    })
+    const send = (forMs: number) => this.#send(from, request, command, attachment, own, forMs, done)
+    const refuse = (): void => {
+      this.#refuse(from, request, done)
+      own.turns.end(false)
+    }
+    own.window?.add({ send, refuse }, waitedMs)
+  }
+
+  /** It is the turn of its producer. */
+  #go(
+    from: Subscriber,
+    request: TopicRequest,
+    command: PubCommand,
+    attachment: Attachment | null,
+    own: Numbers | null,
+    waitedMs: number,
+    done: () => void,
+  ): void {
+    if (own?.window?.isNeedless === true) own.window = null
+    if (own === null || own.window === null || command.producer !== '')
+      this.#send(from, request, command, attachment, own, limits.requestDeadlineMs - waitedMs, done)
+    else this.#hold(from, request, command, attachment, own, waitedMs, done)
   }
 
   #refuse(from: Subscriber, request: TopicRequest, done: () => void): void {
@@ -123,16 +186,16 @@ export class Publishes {
     done()
   }
 
-  /** `numbers` null: the client numbers. */
   #send(
     from: Subscriber,
     request: TopicRequest,
     command: PubCommand,
     attachment: Attachment | null,
-    numbers: Numbers | null,
+    own: Numbers | null,
     forMs: number,
     done: () => void,
   ): void {
+    const numbers = command.producer === '' ? own : null // null: the client numbers
     const to = addressee(from, request)
     const first = numbers === null ? command.producer : numbers.producer
     let producer = first
@@ -146,12 +209,12 @@ export class Publishes {
       if (isUnknown && from.isTranslated !== true) attachment?.unanswered()
       from.deliver(errorMessage(to, why, this.#clock.now()))
       if (numbers !== null) this.#afterFailure(numbers, why, partition)
+      own?.turns.end(isUnknown)
       done()
     }
     this.#calls.call(
       partition,
-      (call) =>
-        publishMessage(call, from, request.topic, command, producer, n, numbers?.isFirst(n)),
+      (call) => this.#message(call, partition, from, request, command, producer, n, numbers),
       forMs,
       (m, isLast, isDoubtful, deadline) => {
         if (m[0] === topicKinds.accepted) {
@@ -181,6 +244,7 @@ export class Publishes {
         }
         numbers?.end(n, isDoubtful)
         numbers?.window?.answered(sentAt)
+        own?.turns.end(isDoubtful && m[0] !== topicKinds.accepted)
         done()
         return 'done'
       },
@@ -188,6 +252,39 @@ export class Publishes {
       'keyed',
       payerOf(from),
     )
+  }
+
+  #message(
+    call: number,
+    partition: GroupId,
+    from: Subscriber,
+    { topic }: TopicRequest,
+    command: PubCommand,
+    producer: string,
+    n: number,
+    numbers: Numbers | null,
+  ): Publish {
+    const principal = principalOf(from)
+    return [
+      topicKinds.publish,
+      call,
+      topic,
+      from.uid,
+      from.level,
+      from.sid,
+      producer,
+      n,
+      command.hash,
+      command.head,
+      command.content,
+      command.noecho,
+      numbers?.isFirst(n) ?? null,
+      command.files ?? null,
+      [principal[0], principal[1], this.#calls.termOf(partition)],
+      command.requestHash ?? null,
+      command.idempotencyKey ?? null,
+      command.writtenAt ?? null,
+    ]
   }
 
   /** Without other publishes under way there is no hole to fear. And an owner that is missing has not too much to do. */
@@ -220,38 +317,6 @@ export class Publishes {
 
   /** The session is gone, so it is no producer any more. */
   forget(sid: SessionId): void {
-    for (const topic of this.#numbering.allOf(sid)?.keys() ?? []) this.sendHeld(sid, topic)
     this.#numbering.forget(sid)
   }
-}
-
-function publishMessage(
-  call: number,
-  from: Subscriber,
-  topic: TopicName,
-  command: PubCommand,
-  producer: string,
-  n: number,
-  alone: PubCommand['alone'],
-): Publish {
-  return [
-    topicKinds.publish,
-    call,
-    topic,
-    from.uid,
-    from.level,
-    from.sid,
-    producer,
-    n,
-    command.hash,
-    command.head,
-    command.content,
-    command.noecho,
-    alone ?? null,
-    command.files ?? null,
-    principalOf(from),
-    command.requestHash ?? null,
-    command.idempotencyKey ?? null,
-    command.writtenAt ?? null,
-  ]
 }

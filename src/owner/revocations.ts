@@ -26,7 +26,11 @@ export class Revocations {
   }
 
   /** `principal` is undefined if the request comes from a node of version 0.1.0. */
-  refuses(uid: UserId, sid: SessionId, principal: PrincipalTuple | undefined): boolean {
+  refuses(
+    uid: UserId,
+    sid: SessionId,
+    principal: readonly [...PrincipalTuple, ...unknown[]] | undefined,
+  ): boolean {
     if (principal === undefined) return false
     const isRevoked = this.#deps.isRevoked(principal[0] ?? uid, principal[1], sid)
     sometimes(isRevoked, 'owner: a request on a revoked login was refused')

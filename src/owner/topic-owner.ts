@@ -218,7 +218,7 @@ export class TopicOwner implements PartitionListener {
 
   #publish(from: NodeIndex, m: Publish): void {
     const [, call, topic, uid, level, sid] = m
-    const partition = this.#owner(topic, from, call, true)
+    const partition = this.#ownerIn(m[14]?.[2], topic, from, call, true)
     if (partition === null) return
     if (this.#revocations.refuses(uid, sid, m[14])) return this.#deny(from, call, partition)
     const actor: Actor = { uid, level, sid, node: from, asChan: false, attached: true }
@@ -229,7 +229,7 @@ export class TopicOwner implements PartitionListener {
     const [, , topic, uid, level, sid] = m
     const partition = this.#partitions.get(partitionOf(topic, this.#count))
     const isTaken = partition?.isOwner === true && this.#deps.mayGrow(partition.id)
-    if (!isTaken || this.#revocations.refuses(uid, sid, m[14])) {
+    if (!isTaken || isPast(m[14]?.[2], partition) || this.#revocations.refuses(uid, sid, m[14])) {
       for (const publish of publishesOf(m)) this.#publish(from, publish) // each gets its refusal
       return
     }
@@ -313,12 +313,12 @@ export class TopicOwner implements PartitionListener {
   }
 
   /**
-   * As `#owner`, for a call that says who is there. If it was meant for an earlier term, they may have gone since, and their
-   * node may have told that to an owner in between. A node that still waits asks again.
+   * As `#owner`, but refuses a call that was meant for an earlier term. Its node may have given it up, and told an owner in
+   * between what came next: that somebody has gone, or a later publish (P2). A node that still waits asks again.
    */
   #ownerIn(term: Term | undefined, name: string, from: NodeIndex, call: number, grows = false) {
     const partition = this.#owner(name, from, call, grows)
-    if (partition === null || term === undefined || term >= partition.term) return partition
+    if (partition === null || !isPast(term, partition)) return partition
     this.#refuse(from, call, name, 'not-owner')
     return null
   }
@@ -330,7 +330,12 @@ export class TopicOwner implements PartitionListener {
   /** Names the node to ask instead. This node names itself only while it owns the partition. */
   #refuseIn(from: NodeIndex, call: number, id: GroupId, why: OwnerError): void {
     const { node, term } = this.#deps.ownerOf(id)
-    const isPast = node === this.#deps.self && !this.owns(id)
-    this.#post(from, [topicKinds.refused, call, why, isPast ? 0 : node, term])
+    const isFormer = node === this.#deps.self && !this.owns(id)
+    this.#post(from, [topicKinds.refused, call, why, isFormer ? 0 : node, term])
   }
+}
+
+/** `term`: the one for which a call was meant. Undefined from older nodes. */
+function isPast(term: Term | undefined, partition: Partition): boolean {
+  return term !== undefined && term < partition.term
 }

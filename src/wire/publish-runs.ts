@@ -41,7 +41,8 @@ export function follows(first: Publish | PublishRun, count: number, next: Publis
     next[11] === first[11] &&
     next[12] === aloneBehind(first) &&
     next[14]?.[0] === first[14]?.[0] &&
-    next[14]?.[1] === first[14]?.[1]
+    next[14]?.[1] === first[14]?.[1] &&
+    next[14]?.[2] === first[14]?.[2]
   )
 }
 

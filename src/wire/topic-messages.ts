@@ -116,8 +116,8 @@ export type Publish = readonly [
   alone: boolean | null,
   /** The files that the message lists; null if none. */
   files: readonly FileId[] | null,
-  /** As in {@link ActorTuple}. */
-  principal?: PrincipalTuple,
+  /** As in {@link ActorTuple}, and the term as in Interest: a run has no field left for it. Up to 0.3.29 nodes ignore it. */
+  principal?: readonly [...PrincipalTuple, term?: Term],
   /** As in PubCommand; null: the client numbers, or gave no id. */
   requestHash?: number | null,
   /** As in PubCommand; null: it is no call of the API. */

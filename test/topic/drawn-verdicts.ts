@@ -50,6 +50,8 @@ class Verdicts implements Story {
   /** The latest connection of each user, if it has asked to enter. */
   readonly #lines = new Map<UserId, VirtualClient>()
   readonly #letters: Letter[] = []
+  /** In the order in which they were sent. */
+  readonly #sent: (Attempt & { readonly letter: Letter })[] = []
   #mood: (typeof moods)[number] = 'slow'
   #count = 0
 
@@ -133,7 +135,9 @@ class Verdicts implements Story {
     const { uid, text, head, extra, attempts } = letter
     const line = this.#lines.get(uid)!
     const id = line.send('pub', { topic: group, content: text, head }, extra)
-    attempts.push({ line, id, wasStored: this.#stored(letter).length > 0 })
+    const attempt = { line, id, wasStored: this.#stored(letter).length > 0 }
+    attempts.push(attempt)
+    this.#sent.push({ ...attempt, letter })
   }
 
   #stored({ text }: Letter): (readonly [seq: number, content: string])[] {
@@ -152,15 +156,23 @@ class Verdicts implements Story {
     const found = this.#letters.flatMap((letter) =>
       this.#wrongsOf(letter, got).map((wrong) => `${letter.text} ${wrong}`),
     )
-    for (const line of lines) {
-      // Those with a producer of their own have no order (promises.md).
-      const seqs = this.#letters
-        .filter(({ attempts, extra }) => attempts[0]!.line === line && !extra.producer)
-        .flatMap((letter) => this.#stored(letter))
-      const early = seqs.find(([seq], at) => seq > (seqs[at + 1]?.[0] ?? seq))
-      if (early !== undefined) found.push(`${early[1]} was overtaken`)
-    }
+    found.push(...[...lines].flatMap((line) => this.#overtakers(line)))
+    this.#sent.length = 0
     this.#letters.length = 0
+    return found
+  }
+
+  /** P2. What was repeated may have been stored by another attempt: earlier, or later unless this one was accepted. */
+  #overtakers(line: VirtualClient): string[] {
+    const found: string[] = []
+    let highest = 0
+    for (const { id, letter } of this.#sent.filter((it) => it.line === line)) {
+      const [seq] = this.#stored(letter)[0] ?? []
+      if (seq === undefined || letter.extra.time !== undefined) continue
+      const isOnly = letter.attempts.length === 1
+      if (isOnly && seq < highest) found.push(`${letter.text} has overtaken message ${highest}`)
+      if (isOnly || line.answer(id)?.code === 202) highest = Math.max(highest, seq)
+    }
     return found
   }
 

@@ -240,9 +240,9 @@ describe('after the owner has refused one publish of a burst', () => {
     expect(await finish()).toBe('bcde')
   })
 
-  test.for<[string, (writer: Client) => unknown, string]>([
-    ['leaving', (writer) => writer.send(group, { kind: 'leave', unsub: false }), 'bcd'],
-    ['the end of the session', (writer) => writer.gone(), 'bcd'],
+  test.for<[string, (writer: Client) => unknown, string, number]>([
+    ['leaving', (writer) => writer.send(group, { kind: 'leave', unsub: false }), 'bcd', 2],
+    ['the end of the session', (writer) => writer.gone(), 'bcd', 2],
     [
       'a publish with a key',
       (writer) => {
@@ -250,12 +250,13 @@ describe('after the owner has refused one publish of a burst', () => {
         writer.send(group, { kind: 'pub', producer: 'own', n: 1, ...body })
       },
       'bcdk',
+      1, // it waits for its turn
     ],
-  ])('%s does not overtake those that wait', async ([, act, stored]) => {
+  ])('%s does not overtake those that wait', async ([, act, stored, sent]) => {
     const { writer, burst, finish, posted } = await refused()
     burst('c', 'd')
     act(writer)
-    expect(posted()).toBe(stored.length - 1)
+    expect(posted()).toBe(sent)
     expect(await finish()).toBe(stored)
   })
 })

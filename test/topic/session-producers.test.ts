@@ -38,12 +38,15 @@ async function scene() {
     const found = await rows.read(entityKey(group), tables.producer, tables.producer + 1)
     return found.filter(({ key }) => key.length > 0).length // without the floor
   }
-  const texts = (): unknown[] => reader.data(group).map(([, text]) => text)
+  const texts = (): unknown[] =>
+    reader.data(group).flatMap(([, text]) => (text === 0 ? [] : [text]))
   /** As many programs of Anna publish as the topic keeps producers. */
   const crowd = async (): Promise<void> => {
     for (let i = 0; i < maxProducers; i++) {
       const key = { producer: makeProducerId(world.time.now(), i), n: 1, hash: 0 }
-      reader.send(group, { kind: 'pub', ...key, head: null, content: '0', noecho: true })
+      const command = { kind: 'pub', ...key, head: null, content: '0', noecho: true } as const
+      const request = { id: undefined, said: group, topic: group, asChan: false, command }
+      world.node(2).hub.act(reader.beside(`program${i}`), request, () => {})
     }
     await world.settle()
   }

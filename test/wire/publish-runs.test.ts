@@ -73,6 +73,7 @@ const differences: readonly [what: string, changes: Record<number, unknown>][] =
   ['files', { 13: ['file'] }],
   ['principal', { 14: ['usrRoot', 1] }],
   ['login', { 14: [null, 2] }],
+  ['term', { 14: [null, 1, 2] }],
   ['key of the API', { 16: { key: 'k', request: 1 } }],
   ['time', { 17: 1_700_000_000_000 }],
 ]
