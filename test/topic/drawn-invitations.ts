@@ -11,7 +11,7 @@ import { SignUpPolicy } from '../../src/session/sign-up.ts'
 import { VirtualEdge } from '../session/virtual-edge.ts'
 import type { VirtualClient } from '../session/virtual-edge.ts'
 import type { Dice } from './chaos-time.ts'
-import { pass, truthOf } from './drawn-links.ts'
+import { pass, perNode, truthOf } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
 import { whenDone } from './operator.ts'
 import type { World } from './world.ts'
@@ -52,7 +52,7 @@ class Invitations implements Story {
       check: async ({ password }: { password: string }, stored: string) => password === stored,
     }
     const mint = { user: () => userIdFromBigInt(BigInt(5_000 + this.#count++)) }
-    this.#edges = world.nodes.map((node) => {
+    this.#edges = perNode(world, (node) => {
       const edge = new VirtualEdge(world, node)
       const topics = new AskedTopics(node.hub, null as never, node.clock) // as with a hook
       const signUp = new SignUpPolicy(options, topics)
@@ -104,6 +104,7 @@ class Invitations implements Story {
     node: number,
   ): void {
     const line = this.#edges[node - 1]!.open(`line${this.#count++}`)
+    this.#world.node(node).sockets.add(() => line.cut())
     const secret = Buffer.from(`${login}:${password}`).toString('base64')
     line.say({ hi: { id: '0', ver: '0.25' } })
     line.send('acc', {
@@ -127,6 +128,7 @@ class Invitations implements Story {
       })
       const isMade = held?.secret === password
       if (isMade) accounts.set(held.uid, code)
+      if (line.session.hasEnded && line.answer('1') === undefined) continue // its node has died
       const { code: status, params, ts } = line.answer('1')
       line.cut()
       const wrong = (what: string) =>
@@ -147,7 +149,7 @@ class Invitations implements Story {
       if (made.some((uid) => !listed.includes(uid))) found.push(`${which} hides somebody`)
       // Where nobody knows whether there is an account, the invitation stays used (docs/internals/session.md).
       const unknown = this.#signUps.filter(
-        (it) => it.code === code && it.line.answer('1').code === 504,
+        (it) => it.code === code && (it.line.answer('1')?.code ?? 504) === 504,
       )
       if (listed.length > made.length + unknown.length) found.push(`${which} is used for nothing`)
     }

@@ -8,7 +8,7 @@ import { Scene } from '../conformance/topic.ts'
 import { Dice } from './chaos-time.ts'
 import { LateLinks } from './late-links.ts'
 import { Client } from './world.ts'
-import type { World } from './world.ts'
+import type { World, WorldNode } from './world.ts'
 import type { WorldGroup } from './world-group.ts'
 
 export type Move = readonly [name: string, play: () => unknown]
@@ -145,6 +145,13 @@ export function alive<T extends App>(apps: T[], dice: Dice, anew: (app: T, node:
   const at = dice.below(apps.length)
   if (apps[at]!.hasEnded) apps[at] = anew(apps[at]!, dice.pick(nodes))
   return apps[at]!
+}
+
+/** One for each node. A node that starts again gets a new one. */
+export function perNode<T>(world: World, make: (node: WorldNode) => T): readonly T[] {
+  const all = world.nodes.map(make)
+  world.onRestart.push((node) => (all[node.index - 1] = make(node)))
+  return all
 }
 
 /** What an entity answers, while all links work. */
