@@ -2,6 +2,7 @@ import { Apps } from '../../src/admin/apps.ts'
 import { AppAccess } from '../../src/api/app-access.ts'
 import type { Problem } from '../../src/api/problem.ts'
 import { appKeysName } from '../../src/chat/app-keys.ts'
+import { perNode } from './drawn-links.ts'
 import type { Move, Tell } from './drawn-links.ts'
 
 /** A revoked key is void after so long on a node that cannot reach the list of keys, ms (api.md). */
@@ -21,7 +22,7 @@ interface Key {
  */
 export const keys: Tell = async ({ world }, dice) => {
   const { time } = world
-  const nodes = world.nodes.map(({ index, hub: topics, clock }) => ({
+  const nodes = perNode(world, ({ index, hub: topics, clock }) => ({
     index,
     apps: new Apps({ topics, clock, find: () => Promise.reject(new Error('no bots here')) }),
     access: new AppAccess({ topics, clock }),

@@ -16,7 +16,7 @@ import { Annals } from './drawn-annals.ts'
 import { Keeper } from './drawn-keeper.ts'
 import { pass, truthOf } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
-import { administering, upload } from './drawn-people.ts'
+import { administering, loggingIn, upload } from './drawn-people.ts'
 import type { World } from './world.ts'
 
 const channel = grpTopic(77, 99)
@@ -68,7 +68,9 @@ class Later implements Story {
     const ms = dice.pick([5_000, 20_000, 45_000])
     if (dice.chance(10)) return [[`the clocks go on by ${ms}`, () => (this.#aheadMs += ms)]]
     if (dice.chance(6)) return this.#orders()
-    const app = dice.pick(this.#apps)
+    const at = dice.below(this.#apps.length)
+    const app = this.#apps[at]!
+    if (app.hasEnded) return [loggingIn(this.#world, this.#apps, at, (...it) => this.#begin(...it))]
     if (!app.isIn(topic)) return [[`${app.sid} enters`, () => app.enter(topic)]]
     const ask = (what: string, command: Command): Move => [
       `${app.sid} ${what}`,

@@ -160,9 +160,11 @@ class Program {
     const attempt = (): void => {
       if (!isOpen) return
       this.#world.time.after(this.#dice.pick([100, 1_000]), attempt)
-      this.#apis.call(1 + this.#dice.below(3), line, body, key).then(
-        (answer) => end(() => done?.(answer)),
+      const node = this.#dice.pick(this.#world.nodes)
+      this.#apis.call(node.index, line, body, key).then(
+        (answer) => node.isDead || end(() => done?.(answer)),
         (error: unknown) => {
+          if (node.isDead) return
           if (!(error instanceof Problem)) throw error
           // The name of a deleted user is free a moment later (api.md).
           if (error.status < 500 && !this.#deleted.some((uid) => error.message.endsWith(uid)))

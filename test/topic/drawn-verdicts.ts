@@ -13,7 +13,7 @@ import { VirtualEdge } from '../session/virtual-edge.ts'
 import type { VirtualClient } from '../session/virtual-edge.ts'
 import type { Dice } from './chaos-time.ts'
 import { Annals } from './drawn-annals.ts'
-import { pass } from './drawn-links.ts'
+import { pass, perNode } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
 import type { World } from './world.ts'
 
@@ -66,9 +66,9 @@ class Verdicts implements Story {
     onTestFinished(() => post.mockRestore())
     post.mockImplementation((_url, { body }) => this.#judge(JSON.parse(String(body)).data.content))
     const settings = { url: '', secret, deadlineMs, onFailure: this.#onFailure }
-    this.#edges = world.nodes.map((node) => {
-      const { clock, hub } = node
-      const system = { clock, timers: world.time, logger: silentLogger, metrics: noMetrics }
+    this.#edges = perNode(world, (node) => {
+      const { clock, timers, hub } = node
+      const system = { clock, timers, logger: silentLogger, metrics: noMetrics }
       const edge = new VirtualEdge(world, node)
       const topics = new AskedTopics(hub, new BeforeHook(settings, system), clock)
       Object.assign(edge.deps, { topics })
@@ -92,7 +92,9 @@ class Verdicts implements Story {
   }
 
   #connect(uid: UserId): void {
-    const line = this.#dice.pick(this.#edges).connect(uid, `line${this.#count++}`)
+    const at = this.#dice.below(this.#edges.length)
+    const line = this.#edges[at]!.connect(uid, `line${this.#count++}`)
+    this.#world.nodes[at]!.sockets.add(() => line.cut())
     this.#lines.set(uid, line)
     line.send('sub', { topic: group })
   }
