@@ -109,6 +109,8 @@ export class Answering {
   ): readonly ReplyPart[] {
     for (const [i, part] of parts.entries()) {
       if (part.kind === 'ctrl') {
+        // Apps ask only for deletions behind the highest number that they know.
+        if (part.params?.['del'] !== undefined) to.sendKept?.()
         to.deliver(replyMessage(addressee, part, ts))
       } else if (part.kind === 'meta' && part.peer === undefined && part.cards !== true) {
         this.#writePart(to, addressee, part, ts)

@@ -66,6 +66,8 @@ export interface Subscriber {
    * keep all. `passing`: drop it. `frame` is only called if the news is kept.
    */
   keep(key: string, frame: () => ServerMessage): void
+  /** Sends all news that it has kept, although it is still slow. Missing: it keeps none. */
+  sendKept?(): void
 }
 
 /** One request of a client about a topic. */

@@ -151,6 +151,10 @@ class OnBehalf implements Subscriber {
     this.#session.keep(key, frame)
   }
 
+  sendKept(): void {
+    this.#session.sendKept()
+  }
+
   tooSlow(): void {
     this.#session.tooSlow()
   }

@@ -145,12 +145,16 @@ export class Session
 
   /** The client reads again. Sends the news that was kept, and then lets its topics go on. */
   eased(): void {
-    while (this.#news !== null && !this.#connection.isSlow && !this.#hasEnded) {
+    this.sendKept(true)
+    if (!this.isSlow && !this.#hasEnded) this.deps.topics.eased(this.sid)
+  }
+
+  sendKept(untilSlow = false): void {
+    while (this.#news !== null && !(untilSlow && this.#connection.isSlow)) {
       const frame = this.#news.take()
       if (frame === undefined) this.#news = null
       else this.deliver(frame)
     }
-    if (!this.isSlow && !this.#hasEnded) this.deps.topics.eased(this.sid)
   }
 
   #push(bytes: Buffer): boolean {
@@ -262,9 +266,8 @@ export class Session
 
   heardMessage(payload: Buffer, codec: ClientCodec): void {
     if (this.#hasEnded) return
-    const { metrics } = this.deps
-    metrics.framesIn.add()
-    metrics.bytesIn.add(payload.length)
+    this.deps.metrics.framesIn.add()
+    this.deps.metrics.bytesIn.add(payload.length)
     this.#requests.take(payload, codec)
   }
 
@@ -350,8 +353,8 @@ export class Session
     if (closed) this.#leaveAnswered(closingMs, leave)
   }
 
-  #evict(why: { code: number; reason: string }): void {
-    this.reply(undefined, undefined, 205, 'evicted')
+  #evict(why: { code: number; reason: string }, text = 'evicted'): void {
+    this.reply(undefined, undefined, 205, text)
     this.#end(why, true)
   }
 
@@ -369,9 +372,7 @@ export class Session
   }
 
   sendAwayNow(): void {
-    if (this.#hasEnded) return
-    this.reply(undefined, undefined, 205, 'server shutdown')
-    this.#end(closeReasons.restart, true)
+    if (!this.#hasEnded) this.#evict(closeReasons.restart, 'server shutdown')
   }
 
   closed(_code: number): void {
@@ -380,9 +381,8 @@ export class Session
 
   #end(why: { code: number; reason: string }, flushing: boolean): void {
     if (this.#hasEnded) return
-    const isPaused = this.#forget()
     // The close frame of the client can only arrive while the socket is read.
-    if (isPaused) this.#connection.resume()
+    if (this.#forget()) this.#connection.resume()
     this.#connection.end(why.code, why.reason, flushing)
   }
 

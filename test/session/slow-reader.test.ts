@@ -124,6 +124,22 @@ test('marks that could not be told are told once, the last of each', async () =>
   expect(told.map((m) => m.info?.seq ?? m.pres.what)).toEqual([299, 'del'])
 })
 
+test('the answer to its own deletion does not overtake an earlier deletion that was kept', async () => {
+  const { world, edge, a, b, publish } = await scene({ frames: 256, bytes: 4 * 1024 * 1024 })
+  const slow = edge.connect(b.uid, 'slow')
+  await slow.ask('sub', { topic: group })
+  slow.pipe.isStalled = true
+  publish(300)
+  await world.settle()
+  await a.ask(group, { kind: 'del', what: 'msg', delseq: [{ low: 3 }], hard: true })
+  await slow.ask('del', { topic: group, what: 'msg', delseq: [{ low: 4 }] })
+  slow.pipe.letGo()
+  await world.settle()
+  const numbers = slow.got.flatMap(({ pres, ctrl }) => pres?.clear ?? ctrl?.params?.del ?? [])
+  expect(numbers).toEqual([1, 2])
+  expect(slow.seqs(group).at(-1)).toBe(300)
+})
+
 test('news that come in the turn in which the socket drains do not overtake those that were kept', async () => {
   const { world, edge, a, b, publish } = await scene({ frames: 256, bytes: 4 * 1024 * 1024 })
   const slow = edge.connect(b.uid, 'slow')

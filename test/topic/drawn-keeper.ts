@@ -24,9 +24,7 @@ export class Keeper extends App {
   /** It is the next session of the same app. */
   follow(before: Keeper): this {
     for (const seq of before.shown) this.shown.add(seq)
-    // The answer to its own deletion may have overtaken these (protocol.md 12.7).
-    const hasGap = before.kept.some(([, { pres }]) => pres?.clear < before.#clear)
-    this.isInDoubt = before.isInDoubt || hasGap
+    this.isInDoubt = before.isInDoubt
     this.#last = before.#last
     this.#clear = before.#clear
     return this
@@ -47,8 +45,12 @@ export class Keeper extends App {
     super.request(topic, command, this.asChan)
   }
 
-  override ease(): void {
+  sendKept(): void {
     for (const [, frame] of this.kept.splice(0)) this.take(frame, undefined)
+  }
+
+  override ease(): void {
+    this.sendKept()
     super.ease()
   }
 
