@@ -223,7 +223,7 @@ function invite(
   // In a channel an owner of 0.3.10 loses `given` by a time as a reader, so what the admin holds back counts as taken.
   if (asked !== undefined && s.description.channel)
     member.taken |= s.description.defaults.auth & ~(asked | J)
-  setRights(t, member, { want, given })
+  Object.assign(member, { want, given, taken: member.taken & ~given })
   tellModes(t, member, undefined)
   listed(t, member, command.byProgram === true ? '' : t.actor.sid)
   // The answer has no card, and apps take its time for their next `ims`. So they would not get the name with the list.

@@ -35,11 +35,12 @@ export function dacsOf(before: Rights | undefined, after: Rights): Dacs {
   return { ...(want === undefined ? {} : { want }), ...(given === undefined ? {} : { given }) }
 }
 
+/** Changes the rights of a member. Nodes tell of a row whose time is later than the joining, so it is later also in the same ms. */
 export function setRights(t: Turn, member: Member, rights: Rights): void {
   member.want = rights.want
   member.given = rights.given
   member.taken &= ~rights.given
-  member.updated = t.env.now
+  member.updated = t.env.now === member.created ? t.env.now + 1 : t.env.now
   t.s.members.touch(member)
 }
 

@@ -206,6 +206,19 @@ test.for(['a name', 'a read mark', 'nothing'] as const)(
   },
 )
 
+test.for([true, false])(
+  'so it does of rights that were changed in the millisecond in which it joined: %s',
+  async (isChanged) => {
+    const { world, anna, ben, app } = await scene()
+    await anna.ask(group, { kind: 'del', what: 'sub', user: ben.uid, hard: false })
+    await world.settle()
+    for (const mode of isChanged ? ['JRWP', 'JRP'] : ['JRWP'])
+      anna.send(group, { kind: 'set', sub: { user: ben.uid, mode } })
+    await world.settle()
+    expect(app.pres('upd')).toEqual(isChanged ? [{ topic: 'me', src: group, what: 'upd' }] : [])
+  },
+)
+
 test('so it does if its first watch fails behind a later one', async () => {
   const { world, anna, ben, app } = await scene()
   app.gone()
