@@ -46,7 +46,8 @@ class Notices implements Story {
   readonly #phones: readonly string[]
   readonly #talk: Talk
   readonly #outside: Outside
-  readonly #underWay = new Set<Stay>()
+  /** With the time at which each began. */
+  readonly #underWay = new Map<Stay, number>()
   readonly #stays: Stay[] = []
   /** The highest seq of which each phone and user has heard. */
   readonly #heard = new Map<string, number>()
@@ -131,11 +132,12 @@ class Notices implements Story {
   }
 
   #logIn(phone: string, uid: UserId, serial: number, node: number): void {
-    const { hub, clock, timers } = this.#world.node(node)
+    const { hub, clock, timers, sockets } = this.#world.node(node)
     const earlier = this.#stays.filter((stay) => stay.phone === phone)
     for (const stay of earlier) stay.isInDoubt = true
-    // If clocks differ, one that is still under way may win (docs/internals/push.md).
-    const rivals = skewOf(this.#world) > 0 ? earlier.filter((it) => this.#underWay.has(it)) : []
+    // If clocks differ, one that is still under way may win (docs/internals/push.md). So may one of the same ms.
+    const from = skewOf(this.#world) > 0 ? 0 : this.#now
+    const rivals = earlier.filter((it) => (this.#underWay.get(it) ?? -1) >= from)
     const order = async (entity: string, request: EntityRequest, until?: number) => {
       const answer = await hub.order(entity, request, until)
       if (request.kind === 'device-add' && answer === true) {
@@ -153,13 +155,14 @@ class Notices implements Story {
     const times = { registeredAt: Infinity, endedAt: Infinity }
     const stay: Stay = { phone, uid, serial, session, ...times, isInDoubt: rivals.length > 0 }
     this.#stays.push(stay)
-    this.#underWay.add(stay)
+    this.#underWay.set(stay, this.#now)
+    sockets.add(() => [Object.assign(session, { hasEnded: true }), this.#underWay.delete(stay)])
     void tellDevice(session)?.then(() => this.#underWay.delete(stay))
   }
 
   #logOut(phone: string): void {
     const last = this.#stays.findLast((stay) => stay.phone === phone)!
-    if (last.session.device === '') return
+    if (last.session.device === '' || last.session.hasEnded) return
     const stays = this.#stays.filter((stay) => stay.phone === phone && stay.uid === last.uid)
     last.isInDoubt = true
     last.session.device = ''
