@@ -147,7 +147,7 @@ class Invitations implements Story {
       if (listed === undefined) continue
       if (code.isRevoked) found.push(`${which} is back`)
       if (made.some((uid) => !listed.includes(uid))) found.push(`${which} hides somebody`)
-      // Where nobody knows whether there is an account, the invitation stays used (docs/internals/session.md).
+      // Where nobody knows whether there is an account, or the node has died, the invitation stays used (docs/internals/session.md).
       const unknown = this.#signUps.filter(
         (it) => it.code === code && (it.line.answer('1')?.code ?? 504) === 504,
       )

@@ -89,7 +89,7 @@ class Program {
   readonly #apis: Apis
   readonly #word: string
   readonly #users = new Set<Customer>()
-  readonly #deleted: string[] = []
+  readonly #deleted: Customer[] = []
   #group?: { topic: string; owner: Customer; members: Set<Customer>; fn: string; last: number }
   /** It has changed the group in this round. An attempt that is held up would do that again under another owner (api.md). */
   #hasManaged = false
@@ -140,7 +140,7 @@ class Program {
       steps.push([`DELETE ${at}/members/${who}`, {}, () => members.delete(user)])
     if (members.has(user) && !this.#hasManaged)
       steps.push([`PUT ${at}/owner/${who}`, {}, () => (group.owner = user)])
-    const remove = () => [users.delete(user), members.delete(user), this.#deleted.push(uid)]
+    const remove = () => [users.delete(user), members.delete(user), this.#deleted.push(user)]
     return [
       ...steps,
       [`POST ${path}/suspend`, {}, () => (user.state = 'susp')],
@@ -167,7 +167,10 @@ class Program {
           if (node.isDead) return
           if (!(error instanceof Problem)) throw error
           // The name of a deleted user is free a moment later (api.md).
-          if (error.status < 500 && !this.#deleted.some((uid) => error.message.endsWith(uid)))
+          const isOld = ({ name, uid }: Customer): boolean =>
+            error.message.endsWith(uid) ||
+            error.message.startsWith(`${name} was taken a moment ago`)
+          if (error.status < 500 && !this.#deleted.some(isOld))
             end(() => this.found.push(`${line}: ${error.status} ${error.message}`))
         },
       )
