@@ -22,7 +22,8 @@ type Waiting =
  * Keeps the order of what one session publishes to one topic under several producers (P2). The owner sees a hole only in the numbers
  * of one producer. So the producers take turns: a publish waits here until those of other producers before it have ended.
  *
- * Fewer than `limits.maxOutstandingPerSession` wait. One that has waited for more than {@link maxHeldMs} is refused.
+ * Fewer than `limits.maxOutstandingPerSession` wait. If one has waited for more than {@link maxHeldMs}, all are refused: its client
+ * will send it again, and a later one would have overtaken it.
  */
 export class ProducerTurns {
   readonly #clock: Clock
@@ -68,8 +69,12 @@ export class ProducerTurns {
   end(isUnknown: boolean): void {
     this.#open--
     if (this.#waiting === null) return
-    if (isUnknown) for (const it of this.#waiting) if (typeof it !== 'function') it.isVoid = true
+    if (isUnknown) this.#voidAll()
     this.#goOn()
+  }
+
+  #voidAll(): void {
+    for (const it of this.#waiting ?? []) if (typeof it !== 'function') it.isVoid = true
   }
 
   #goOn(): void {
@@ -80,12 +85,12 @@ export class ProducerTurns {
         next()
         continue
       }
-      const { publish, since, isVoid } = next
+      const { publish, since } = next
       const waitedMs = this.#clock.monotonic() - since
-      const isRefused = isVoid || waitedMs > maxHeldMs
-      if (!isRefused && !this.#mayGo(publish.uid, publish.producer)) return
+      if (!next.isVoid && waitedMs > maxHeldMs) this.#voidAll()
+      if (!next.isVoid && !this.#mayGo(publish.uid, publish.producer)) return
       this.#shift()
-      if (isRefused) publish.refuse()
+      if (next.isVoid) publish.refuse()
       else {
         this.#take(publish.uid, publish.producer)
         publish.go(waitedMs)

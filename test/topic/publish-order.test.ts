@@ -151,15 +151,28 @@ test('what waits goes on when its session has gone', async () => {
   expect(stored()).toBe('-1 a1 -2 b1 -3')
 })
 
-test('one that has waited too long is refused, and a later one has only the rest of its deadline', async () => {
+test('one that has waited has only the rest of its deadline', async () => {
   const { world, write, late, partition, codes } = await scene()
   late.hold(1, 2)
   const ids = write('a1 b1')
-  await pass(world, 1_000)
-  ids.push(...write('c1'))
   await pass(world, maxHeldMs - 500)
   partition.commits = false
   late.release(1, 2)
   await pass(world, limits.requestDeadlineMs - maxHeldMs + 500)
-  expect(codes(ids)).toEqual([202, 503, 504])
+  expect(codes(ids)).toEqual([202, 504])
+})
+
+test('all that wait are refused with one that has waited too long, so that it is not overtaken when it comes again', async () => {
+  const { world, write, late, codes, stored } = await scene()
+  late.hold(2, 1)
+  const ids = write('a1 b1')
+  await pass(world, 1_000)
+  ids.push(...write('c1'))
+  await pass(world, maxHeldMs - 500)
+  late.release(2, 1)
+  await pass(world, 0)
+  expect(codes(ids)).toEqual([202, 503, 503])
+  write('b1 c1')
+  await pass(world, 200)
+  expect(stored()).toBe('a1 b1 c1')
 })
