@@ -175,7 +175,7 @@ export class Hub implements Topics {
     this.#publishes.behind(from, topic, done, this.#command.bind(this, from, request, done))
   }
 
-  #command(from: Subscriber, request: TopicRequest, done: () => void): void {
+  #command(from: Subscriber, request: TopicRequest, done: () => void, until?: number): void {
     const { command, topic } = request
     const attachment = this.#proxies.get(topic)?.sessions.get(from.sid)
     const attached = attachment?.live === true
@@ -191,11 +191,11 @@ export class Hub implements Topics {
       const me = this.#proxies.get(meTopic(from.uid))?.sessions.get(from.sid)
       const whole = withMissed(me?.invited, topic, command)
       const marked = from.isBackground ? { ...whole, background: true } : whole
-      return this.#groupCounts.check(from, topic, marked, (checked, until) =>
-        this.#requests.command(from, request, checked, entering, done, until),
+      return this.#groupCounts.check(from, topic, marked, (checked, withCard) =>
+        this.#requests.command(from, request, checked, entering, done, until ?? withCard),
       )
     }
-    this.#requests.command(from, request, command, attached, done)
+    this.#requests.command(from, request, command, attached, done, until)
   }
 
   act(from: Subscriber, request: TopicRequest, done: () => void): void {

@@ -97,15 +97,25 @@ export class Publishes {
     else this.#awaitTurn(from, request, command, attachment, own, done)
   }
 
-  /** Calls `then` when the session's publishes to the topic have left, because its next request must not overtake them. */
-  behind(from: Subscriber, topic: TopicName, done: () => void, then: () => void): void {
+  /**
+   * Calls `then` when the session's publishes to the topic have left, because its next request must not overtake them.
+   * `until`: the deadline of a request that has waited, monotonic ms.
+   */
+  behind(
+    from: Subscriber,
+    topic: TopicName,
+    done: () => void,
+    then: (until?: number) => void,
+  ): void {
     const own = this.#numbering.allOf(from.sid)?.get(topic)
     if (own === undefined) return then()
-    const mustWait = own.turns.hasWaiting
+    const until = own.turns.hasWaiting
+      ? this.#clock.monotonic() + limits.requestDeadlineMs
+      : undefined
     own.turns.behind(() => {
       own.window?.goOn(true)
-      if (mustWait && from.hasEnded) done()
-      else then()
+      if (until !== undefined && from.hasEnded) done()
+      else then(until)
     })
   }
 
@@ -121,7 +131,7 @@ export class Publishes {
       from,
       request.topic,
       done,
-      () => void this.#schedule(from, request, command, at).then(done),
+      (until) => void this.#schedule(from, request, command, at, until).then(done),
     )
   }
 
@@ -304,11 +314,12 @@ export class Publishes {
     request: TopicRequest,
     { head, content, files, idempotencyKey }: PubCommand,
     at: number,
+    until: number | undefined,
   ): Promise<void> {
     const { uid } = from
     const what = { uid, at, head, content, files, idempotencyKey } as NewScheduled & { uid: UserId }
     const ask = { kind: 'schedule', ...what } as const
-    const answer = await this.#order(request.topic, ask, undefined, payerOf(from))
+    const answer = await this.#order(request.topic, ask, until, payerOf(from))
     const to = addressee(from, request)
     const now = this.#clock.now()
     if (answer instanceof Unanswered) from.deliver(errorMessage(to, answer.why, now))

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { PubCommand } from '../../src/chat/command.ts'
+import type { Command, PubCommand } from '../../src/chat/command.ts'
 import { maxHeldMs } from '../../src/edge/publish-window.ts'
 import { makeProducerId } from '../../src/ids/producer-id.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
@@ -175,4 +175,28 @@ test('all that wait are refused with one that has waited too long, so that it is
   write('b1 c1')
   await pass(world, 200)
   expect(stored()).toBe('a1 b1 c1')
+})
+
+test.for<[string, Command]>([
+  ['{del}', { kind: 'del', what: 'msg', delseq: [{ low: 1, hi: 2 }], hard: false }],
+  ['{sub}', { kind: 'sub' }],
+  [
+    'a scheduled message',
+    {
+      kind: 'pub',
+      producer: '',
+      n: 0,
+      hash: 0,
+      head: null,
+      content: '1',
+      noecho: true,
+      sendAt: 2e12,
+    },
+  ],
+])('%s that waits behind them is answered in time', async ([, command]) => {
+  const { world, writer, write, late, codes } = await scene()
+  late.hold(2, 1)
+  const ids = [...write('a1 b1'), writer.send(group, command)]
+  await pass(world, limits.requestDeadlineMs + 100)
+  expect(codes(ids)).toEqual([504, 503, 504])
 })
