@@ -200,3 +200,15 @@ test.for<[string, Command]>([
   await pass(world, limits.requestDeadlineMs + 100)
   expect(codes(ids)).toEqual([504, 503, 504])
 })
+
+test('root publishes for several users without keys: none finds a hole and has to go again', async () => {
+  const { world, writer, stored } = await scene()
+  const bert = userIdFromHalves(2, 1)
+  await account(world, 2, bert, 'bert')
+  await new Client(world, 3, bert, makeProducerId(world.time.now(), 5)).sub(group)
+  const forBert = new Client(world, 2, bert, writer.sid)
+  for (const [at, from] of [writer, forBert, writer, forBert].entries())
+    from.publish(group, `${at}`)
+  await pass(world, 0)
+  expect(stored()).toBe('0 1 2 3')
+})
