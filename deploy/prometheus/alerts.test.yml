@@ -169,5 +169,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, node: n1 }
             exp_annotations:
-              summary: The heap of n1 stays 80% full; users may hold fewer topics
+              summary: The heap of n1 stays 80% full; when it is full, the node ends
               cure: Restart it with more memory, and half of that as heap (NODE_OPTIONS=--max-old-space-size=MEGABYTES), or add nodes. See "Limits of the machine" in docs/operating/running.md.

@@ -111,11 +111,11 @@ groups:
           summary: '{{ $labels.node }} is overloaded: its event loop is {{ $value }} s late'
           cure: Add nodes, or find out with `flotilla top` who causes the load.
       - alert: FlotillaHeapNearlyFull
-        expr: flotilla_heap_live_bytes / flotilla_heap_limit_bytes > 0.6
+        expr: flotilla_heap_live_bytes / flotilla_heap_limit_bytes > 0.75
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'The heap of {{ $labels.node }} stays {{ $value | humanizePercentage }} full; users may hold fewer topics'
+          summary: 'The heap of {{ $labels.node }} stays {{ $value | humanizePercentage }} full; when it is full, the node ends'
           cure: Restart it with more memory, and half of that as heap (NODE_OPTIONS=--max-old-space-size=MEGABYTES), or add nodes. See "Limits of the machine" in docs/operating/running.md.
       - alert: FlotillaElections
         expr: sum(increase(flotilla_group_elections_by_timeout_total[10m])) > 100

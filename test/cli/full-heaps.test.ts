@@ -14,19 +14,19 @@ function node(liveMib: number | null, n: number): Examined {
   return { name: `n${n + 1}`, role: 'data', said: null, heard, clientPort }
 }
 
-const nearlyFull = 'n2: its heap is nearly full: 154 of 256 MiB. Users may hold fewer topics'
+const nearlyFull = 'n2: its heap is nearly full: 193 of 256 MiB. When it is full, the node ends'
 
 test.for<[(number | null)[], string[]]>([
   [
-    [40, 153],
+    [40, 192],
     ['good', 'no heap is nearly full'],
   ],
   [
-    [40, 154],
+    [40, 193],
     ['care', nearlyFull],
   ],
   [
-    [null, 154],
+    [null, 193],
     ['care', nearlyFull],
   ],
   [

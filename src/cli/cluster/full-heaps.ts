@@ -2,8 +2,8 @@ import type { Facts } from './examined.ts'
 import { finding } from './finding.ts'
 import type { Finding } from './finding.ts'
 
-/** As in the alert of deploy/prometheus. With more in use a node begins to refuse (edge/heap-room.ts). */
-export const fullHeapShare = 0.6
+/** As in the alert of deploy/prometheus. With more in use V8 collects garbage most of the time, and soon gives up. */
+export const fullHeapShare = 0.75
 
 /** A finding of `doctor`, or none if no node tells of its heap. */
 export function fullHeaps(nodes: readonly Facts[]): Finding[] {
@@ -14,7 +14,7 @@ export function fullHeaps(nodes: readonly Facts[]): Finding[] {
   const mib = (bytes: number): number => Math.round(bytes / 2 ** 20)
   const nearlyFull = ({ liveBytes, limitBytes }: (typeof heaps)[number]): string | false =>
     liveBytes > limitBytes * fullHeapShare &&
-    `its heap is nearly full: ${mib(liveBytes)} of ${mib(limitBytes)} MiB. Users may hold fewer topics`
+    `its heap is nearly full: ${mib(liveBytes)} of ${mib(limitBytes)} MiB. When it is full, the node ends`
   return [
     finding('memory', 'care', heaps, nearlyFull, {
       good:
