@@ -2,37 +2,59 @@ import { constants, PerformanceObserver } from 'node:perf_hooks'
 import type { PerformanceEntry } from 'node:perf_hooks'
 import { getHeapSpaceStatistics } from 'node:v8'
 import { measureMemory } from 'node:vm'
-import type { Cancel, Heap, Metrics } from '../ports.ts'
+import type { Cancel, Heap, Logger, Metrics } from '../ports.ts'
+
+export interface WatchedHeap extends Heap {
+  readonly close: Cancel
+}
 
 /**
  * Tells how full the heap is. What V8 calls used includes garbage, and a busy node has much of that, so this looks only right
  * after V8 has collected all of it. `limitBytes`: above it V8 ends the process.
  */
-export function watchHeap(metrics: Metrics, limitBytes: number): Cancel {
+export function watchHeap(metrics: Metrics, limitBytes: number, logger: Logger): WatchedHeap {
   const limit = metrics.gauge('heap_limit_bytes', 'The size of the heap. Above it the node ends')
   const live = metrics.gauge(
     'heap_live_bytes',
     'What stayed in the heap when all garbage was last collected',
   )
   limit.set(limitBytes)
-  return afterCollections((bytes) => live.set(bytes))
-}
-
-export function realHeap(limitBytes: number): Heap {
+  const watchers = new Set<(share: number) => void>()
+  const observer = new PerformanceObserver((list) => {
+    if (!list.getEntries().some(isFullCollection)) return
+    const bytes = oldBytes()
+    live.set(bytes)
+    for (const measured of watchers) measured(bytes / limitBytes)
+  })
+  observer.observe({ entryTypes: ['gc'] })
   return {
     limitBytes,
-    watch: (measured) => afterCollections((bytes) => measured(bytes / limitBytes)),
-    // Nothing else starts a collection in steps. One in a single go held up a process with 750 MB for 0.9 s, this one for 23 ms.
-    measure: (done) => void measureMemory({ execution: 'eager' }).finally(done),
+    watch(measured) {
+      watchers.add(measured)
+      return () => void watchers.delete(measured)
+    },
+    measure: (done) =>
+      void collectInSteps()
+        .catch((error: unknown) =>
+          logger.warn({ error: String(error) }, 'the heap was not measured'),
+        )
+        .then(done),
+    close: () => observer.disconnect(),
   }
 }
 
-function afterCollections(measured: (liveBytes: number) => void): Cancel {
-  const observer = new PerformanceObserver((list) => {
-    if (list.getEntries().some(isFullCollection)) measured(oldBytes())
-  })
-  observer.observe({ entryTypes: ['gc'] })
-  return () => observer.disconnect()
+/**
+ * Nothing else starts a collection in steps. One in a single go held up a process with 750 MB for 0.9 s, this one for 23 ms.
+ * Node would warn that the call is experimental, in a line that is no JSON and of no use to an operator.
+ */
+async function collectInSteps(): Promise<unknown> {
+  const emitWarning = Reflect.get(process, 'emitWarning')
+  process.emitWarning = () => {}
+  try {
+    return measureMemory({ execution: 'eager' })
+  } finally {
+    process.emitWarning = emitWarning
+  }
 }
 
 function isFullCollection(entry: PerformanceEntry): boolean {

@@ -68,12 +68,12 @@ export class AttachedTopics {
     return [...(this.#sessions.get(sid)?.topics ?? [])]
   }
 
-  /** False: a heap is too full. The own topics of a session count as one, so they are the last that are refused. */
+  /** False: a heap is too full. The own topics of a session always fit. */
   fitsHeap(from: Subscriber, topic: TopicName): boolean {
     const topics = this.#sessions.get(from.sid)?.topics
     if (isRoot(from) || topics?.has(topic) === true) return true
-    const isOwn = (topics?.size ?? 0) < ownTopics || kindOf(topic) === 'me'
-    return this.#heapRoom?.admits(1 + (isOwn ? 0 : (this.#counts.get(from.uid) ?? 0))) ?? true
+    if ((topics?.size ?? 0) < ownTopics || kindOf(topic) === 'me') return true
+    return this.#heapRoom?.admits(1 + (this.#counts.get(from.uid) ?? 0)) ?? true
   }
 
   /** False: there is no room. A session always finds some on `me`, so the user's other devices still get news. */

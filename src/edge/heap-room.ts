@@ -4,40 +4,36 @@ import type { Cancel, Clock, Counter, Gauge, Heap, Logger, Metrics, Timers } fro
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { HeapMessage, Post } from '../wire/topic-messages.ts'
 
-/** From this share of the heap on, users are closed. Here V8 begins to count collections that free little, and it ends a process for them. */
-const fullShare = 0.8
-/** From each share of the heap on, a user may come to hold so many topics. */
-const steps = [
-  { share: 0.85, mayTake: 0 },
-  { share: fullShare, mayTake: 50 },
-  { share: 0.7, mayTake: 250 },
-  { share: 0.6, mayTake: 1_000 },
-] as const
-/** While the heap stays full, users with more topics are closed: those with most first. */
-const keptTopics = [Infinity, 1_000, 200, 50, 10] as const
-/** What they held takes so long to go. Then the next are closed, ms. */
-export const closeEveryMs = 3_000
-/** A node whose heap is tight says so again and again, ms. The others believe it for `believedMs`. */
+/** Who holds no more topics is never refused one for a full heap, and never closed. */
+export const ordinaryTopics = 100
+/** Who holds more is closed first. */
+const manyTopics = 1_000
+/** Shares of the heap. It is full from the first on, until it is below the second. From the third on the node takes no new client. */
+const [fullShare, roomyShare, shutShare] = [0.8, 0.75, 0.85]
+/** What has not helped after so long will not help. Then the node works as if it had room, and V8 ends it if it has none, ms. */
+export const giveUpAfterMs = 60_000
+/** Those with many topics are closed when a heap has been full for so long, and the others after twice that, ms. */
+export const closeAfterMs = 3_000
+/** A node whose heap is full says so again and again, ms. The others believe it for `believedMs`. */
 const tellEveryMs = 1_000
-export const believedMs = 5_000
-/** A tight heap is measured for at most one part in so many of the time. A full one is measured each second. */
-const measuredPart = 20
+export const believedMs = 3_000
+/** For `giveUpAfterMs` after that, a long list holds up the next for so long a topic, ms. Those who were closed all come back at once. */
+const msPerListedTopic = 2
+/** Of its bound, the cache of entities keeps so much in a full heap. It would hold the heap full after all users have gone. */
+const cachedShare = 0.5
+/** Measuring takes at most one part in so many of the time. V8 ends a process that is full and mostly collects. */
+const measuredPart = 3
 /** What was admitted counts by its estimate until the next measurement, but only so long: it may have gone again, ms. */
 const unmeasuredMs = 1_000
 
 const cure =
   'give the nodes a larger heap (NODE_OPTIONS=--max-old-space-size=MEGABYTES) or add nodes; if strangers fill it, close sign-up'
 
-/** Topics of one user. */
-interface Allowance {
-  readonly mayTake: number
-  readonly mayKeep: number
-}
-const any: Allowance = { mayTake: Infinity, mayKeep: Infinity }
-
 export interface HeapRoomDeps {
   /** Missing: there is always room here. */
   readonly heap?: Heap
+  /** Drops idle entities until they take that share of their bound. */
+  shrinkCache?(share: number): void
   readonly post: Post
   /** The other members. */
   nodes(): Iterable<NodeIndex>
@@ -50,28 +46,26 @@ export interface HeapRoomDeps {
 }
 
 /**
- * The last bound on memory (P10): the fuller the heap of this node or of any owner is, the fewer topics may a user hold here.
+ * The last bound on memory (P10): while the heap of this node or of any owner is full, users with many topics give way here.
  * Other bounds count one kind of thing, or one user. This one goes by what is measured (decisions/0028-a-full-heap-refuses.md).
  */
 export class HeapRoom {
   readonly #deps: HeapRoomDeps
-  readonly #others = new Map<NodeIndex, Allowance & { readonly until: number }>()
   readonly #closers: ((mayKeep: number) => number)[] = []
   readonly #lines: SeldomLines
   readonly #refused: Counter
   readonly #closed: Counter
   readonly #gauge: Gauge
   readonly #watching: Cancel | undefined
-  #own = any
-  #mayTake = Infinity
-  /** The latest measurement. */
-  #share = 0
-  /** What was admitted since. */
+  /** The latest measurement, and what was admitted since. All times are monotonic ms. */
+  #latest = { share: 0, at: 0 }
   #unmeasured = { share: 0, until: 0 }
-  /** The place in `keptTopics`, and since when, monotonic ms. -1: the heap is not full. */
-  #round = -1
-  #roundAt = -Infinity
-  /** When a heap that is only tight is measured next, monotonic ms. Infinity: a measurement is under way. */
+  /** Null: the heap is below that mark. */
+  #fullSince: number | null = null
+  #shutSince: number | null = null
+  #ownerIsFullUntil = -Infinity
+  #nextListAt = -Infinity
+  /** Infinity: a measurement is under way. */
   #measureAt = 0
   #looking: Cancel | null = null
 
@@ -80,8 +74,8 @@ export class HeapRoom {
     this.#deps = deps
     this.#lines = new SeldomLines(deps.clock)
     this.#gauge = metrics.gauge(
-      'heap_tight',
-      '1 while users may hold fewer topics, because the heap of this node is nearly full. Give it a larger one, or add nodes',
+      'heap_full',
+      '1 while this node refuses topics or clients, because its heap is full. Give it a larger one, or add nodes',
     )
     this.#refused = metrics.counter(
       'heap_refusals_total',
@@ -96,7 +90,7 @@ export class HeapRoom {
 
   /** False: the heap of this node has no room for a new session. */
   get takesClients(): boolean {
-    return this.#own.mayTake > 0
+    return !this.#isRecent(this.#shutSince)
   }
 
   /**
@@ -106,10 +100,13 @@ export class HeapRoom {
   admits(topics: number, bytes = 0): boolean {
     const now = this.#deps.clock.monotonic()
     if (now >= this.#unmeasured.until) this.#unmeasured = { share: 0, until: now + unmeasuredMs }
-    const mayTake = stepOf(this.#share + this.#unmeasured.share)?.mayTake ?? Infinity
-    if (topics > Math.min(mayTake, this.#mayTake)) {
-      this.#refused.add()
-      return false
+    if (topics > ordinaryTopics) {
+      const isPaced = bytes > 0 && this.#isRecent(this.#ownerIsFullUntil)
+      if (this.#isFull() || now < this.#ownerIsFullUntil || (isPaced && now < this.#nextListAt)) {
+        this.#refused.add()
+        return false
+      }
+      if (isPaced) this.#nextListAt = now + topics * msPerListedTopic
     }
     this.#unmeasured.share += bytes / (this.#deps.heap?.limitBytes ?? Infinity)
     return true
@@ -120,9 +117,9 @@ export class HeapRoom {
     this.#closers.push(close)
   }
 
-  heard(from: NodeIndex, [, mayTake, mayKeep]: HeapMessage): void {
-    this.#others.set(from, { mayTake, mayKeep, until: this.#deps.clock.monotonic() + believedMs })
-    this.#apply()
+  heard([, fullMs]: HeapMessage): void {
+    this.#ownerIsFullUntil = this.#deps.clock.monotonic() + believedMs
+    this.#closeHeavy(fullMs)
   }
 
   close(): void {
@@ -130,76 +127,69 @@ export class HeapRoom {
     this.#looking?.()
   }
 
-  /** One measurement is enough to refuse. It takes two to let go, and two to close anybody. */
+  #isFull(): boolean {
+    if (this.#fullSince !== null) return this.#isRecent(this.#fullSince)
+    return this.#latest.share + this.#unmeasured.share >= fullShare
+  }
+
+  #isRecent(since: number | null): since is number {
+    return since !== null && this.#deps.clock.monotonic() - since < giveUpAfterMs
+  }
+
   #measured(share: number): void {
     const now = this.#deps.clock.monotonic()
-    const higher = Math.max(share, this.#share)
-    this.#share = share
+    this.#latest = { share, at: now }
     this.#unmeasured.share = 0
-    if (share < fullShare) this.#round = -1
-    else if (this.#round < 0 || now - this.#roundAt >= closeEveryMs) {
-      this.#round = Math.min(this.#round + 1, keptTopics.length - 1)
-      this.#roundAt = now
-    }
-    const mayKeep = keptTopics[this.#round] ?? Infinity
-    const step = stepOf(higher)
-    if (step === undefined && this.#own === any) return
-    this.#own = step === undefined ? any : { mayTake: Math.min(step.mayTake, mayKeep), mayKeep }
-    this.#gauge.set(step === undefined ? 0 : 1)
-    if (step !== undefined && this.#lines.isDue(step)) {
-      const fields = { percent: Math.round(100 * higher), topicsPerUser: step.mayTake, cure }
-      this.#deps.logger.warn(fields, 'the heap is nearly full, so users may hold fewer topics')
-    }
-    this.#tell()
-    this.#apply()
-  }
-
-  #tell(): void {
-    if (!this.#deps.isOwner()) return
-    const message: HeapMessage = [topicKinds.heap, this.#own.mayTake, this.#own.mayKeep]
-    for (const node of this.#deps.nodes()) this.#deps.post(node, message)
-  }
-
-  #apply(): void {
-    const all = [this.#own, ...this.#others.values()]
-    this.#mayTake = Math.min(...all.map(({ mayTake }) => mayTake))
-    if (this.#mayTake < Infinity)
-      this.#looking ??= this.#deps.timers.every(tellEveryMs, () => this.#look())
-    else {
-      this.#looking?.()
-      this.#looking = null
-    }
-    const mayKeep = Math.min(...all.map((it) => it.mayKeep))
-    if (mayKeep === Infinity) return
-    const users = this.#closers.reduce((sum, close) => sum + close(mayKeep), 0)
-    this.#closed.add(users)
-    if (users > 0 && this.#lines.isDue(mayKeep)) {
-      const fields = { users, topicsPerUser: mayKeep, cure }
-      this.#deps.logger.warn(fields, 'a heap stays full, so users with more topics were closed')
-    }
+    if (share >= fullShare) this.#fullSince ??= now
+    else if (share < roomyShare) this.#fullSince = null
+    this.#shutSince = share >= shutShare ? (this.#shutSince ?? now) : null
+    if (this.#looking !== null || (!this.#isRecent(this.#fullSince) && this.takesClients)) return
+    this.#looking = this.#deps.timers.every(tellEveryMs, () => this.#look())
+    this.#gauge.set(1)
+    this.#warn('the heap is nearly full, so the node refuses what it can')
+    this.#look()
   }
 
   #look(): void {
-    const now = this.#deps.clock.monotonic()
-    for (const [node, { until }] of this.#others) if (until <= now) this.#others.delete(node)
-    if (this.#own !== any) {
-      this.#tell()
-      this.#measureIfDue(now)
-    }
-    this.#apply()
+    if (this.#isRecent(this.#fullSince)) {
+      // Only a later measurement shows that the heap has stayed full. The first may have counted garbage.
+      const fullMs = Math.floor(this.#latest.at - this.#fullSince)
+      if (this.#deps.isOwner())
+        for (const node of this.#deps.nodes()) this.#deps.post(node, [topicKinds.heap, fullMs])
+      this.#closeHeavy(fullMs)
+    } else if (this.takesClients) return this.#stopLooking()
+    this.#measureIfDue()
+  }
+
+  #stopLooking(): void {
+    this.#looking?.()
+    this.#looking = null
+    this.#gauge.set(0)
+    if (this.#fullSince !== null)
+      this.#warn('refusing has not freed the heap, so the node serves all again, and may end')
+  }
+
+  #closeHeavy(fullMs: number): void {
+    if (!(fullMs >= closeAfterMs)) return
+    const mayKeep = fullMs < 2 * closeAfterMs ? manyTopics : ordinaryTopics
+    const users = this.#closers.reduce((sum, close) => sum + close(mayKeep), 0)
+    this.#closed.add(users)
+    if (users > 0)
+      this.#warn('a heap stays full, so users with more topics were closed', { users, mayKeep })
   }
 
   /** A node that refuses makes little garbage. V8 would not collect, and nobody would learn that there is room again. */
-  #measureIfDue(now: number): void {
-    const isUrgent = this.#own.mayTake <= steps[1].mayTake
-    if (this.#measureAt === Infinity || (now < this.#measureAt && !isUrgent)) return
+  #measureIfDue(): void {
+    const now = this.#deps.clock.monotonic()
+    if (now < this.#measureAt) return
     this.#measureAt = Infinity
+    this.#deps.shrinkCache?.(cachedShare)
     this.#deps.heap?.measure(() => {
       this.#measureAt = now + measuredPart * (this.#deps.clock.monotonic() - now)
     })
   }
-}
 
-function stepOf(share: number): (typeof steps)[number] | undefined {
-  return steps.find((step) => share >= step.share)
+  #warn(says: string, fields: object = { percent: Math.round(100 * this.#latest.share) }): void {
+    if (this.#lines.isDue(says)) this.#deps.logger.warn({ ...fields, cure }, says)
+  }
 }

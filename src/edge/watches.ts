@@ -262,7 +262,7 @@ export class Watches {
   /** False: the node has no room for so many topics. The user's sessions would miss news, so they are closed. */
   #makeRoom(uid: UserId, watching: Watching, topics: number): boolean {
     if (hasRoot(watching)) return true
-    // Who has their list keeps it while a heap is only tight: it is read again at each failover, and strangers can add to it.
+    // Who has their list keeps it until they are closed: it is read again at each failover, and strangers can add to it.
     const fitsHeap =
       watching.isListed || this.#deps.heapRoom?.admits(topics, topics * watchBytes) !== false
     if (fitsHeap && this.#deps.costs.admits(uid, topics)) return true

@@ -256,6 +256,7 @@ export class FlotillaNode implements RunningNode {
       presenceGraceMs: this.#config.options['presence-grace-ms'],
       loginLeaseMs: this.#config.options['login-lease-s'] * 1_000,
       longAnswerBytes: this.#deps.shares.sendQueueBytes,
+      shrinkCache: (share) => this.#replicas.entities.settle(share),
     })
   }
 

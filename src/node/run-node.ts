@@ -12,9 +12,10 @@ import { Lifecycle, runStartPlan, runStopPlan, withDeadline } from './lifecycle.
 import type { LifecycleDeps, LifecycleStep } from './lifecycle.ts'
 import { IdleMemory, shrinker, tuneHeap } from './idle-memory.ts'
 import { openLog } from './log.ts'
-import { divideMachine, heapLimit, machineWarnings, readMachine } from '../config/machine-limits.ts'
+import { divideMachine, machineWarnings, readMachine } from '../config/machine-limits.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
-import { realHeap, watchHeap } from '../admin/heap-watch.ts'
+import { watchHeap } from '../admin/heap-watch.ts'
+import type { WatchedHeap } from '../admin/heap-watch.ts'
 import { MetricRegistry } from '../admin/metrics.ts'
 import { changedOptions, shownOptions } from '../config/options.ts'
 import type { RunningNode, StartNode } from './running-node.ts'
@@ -31,7 +32,7 @@ import { openSpanSource, PublishSpans } from './publish-spans.ts'
 import { checkSettingsFiles } from './settings-files.ts'
 import { processCpuMs, realClock, realSystem } from './system.ts'
 import type { RealSystem } from './system.ts'
-import type { Cancel, Logger } from '../ports.ts'
+import type { Logger } from '../ports.ts'
 import { packageFolder, packageVersion } from './version.ts'
 
 /** How long a node without much data may take until it is ready, ms, and how often that is looked at. */
@@ -74,7 +75,7 @@ export class NodeRun {
   #node: RunningNode | undefined
   #spans: PublishSpans | null = null
   #memory: IdleMemory | undefined
-  #watchingHeap: Cancel | undefined
+  #heap: WatchedHeap | undefined
   #beside: DataNodeBeside | undefined
   /** As the data node of this edge has said. */
   #transfersMs: number | undefined
@@ -195,7 +196,7 @@ export class NodeRun {
           this.#isClosed = true
           this.#space?.close() // from here on no write waits for space
           this.#memory?.close()
-          this.#watchingHeap?.()
+          this.#heap?.close()
           await this.#node?.close()
           await this.#sendLastSpans()
         },
@@ -250,7 +251,7 @@ export class NodeRun {
     takeDataFormat(data)
     const machine = readMachine()
     for (const warning of machineWarnings(data, machine)) this.#log.warn({}, warning)
-    this.#watchingHeap = watchHeap(this.#metrics, machine.heapBytes)
+    this.#heap = watchHeap(this.#metrics, machine.heapBytes, this.#log)
     const hasApi = this.config.self.api !== undefined
     this.#shares = divideMachine(machine, this.config.options['log-memory-bytes'], hasApi)
   }
@@ -320,7 +321,7 @@ export class NodeRun {
       certificates: this.#certificates!,
       version: packageVersion(),
       shares: this.#shares!,
-      heap: realHeap(heapLimit()),
+      heap: this.#heap!,
       space: this.#space!,
       beside: this.#beside,
       spans: this.#spans,

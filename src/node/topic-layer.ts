@@ -46,6 +46,8 @@ export interface TopicLayerDeps {
   readonly longAnswerBytes?: number
   /** Missing: it is never full. */
   readonly heap?: Heap
+  /** See HeapRoomDeps. */
+  shrinkCache?(share: number): void
 }
 
 /**
@@ -124,7 +126,7 @@ export class TopicLayer {
     if (this.#spans !== null) this.#spans.received(this.#self, from, m)
     this.#count(from, m)
     if (isForOwner[m[0]] === true) this.owner.receive(from, m as OwnerMessage)
-    else if (m[0] === topicKinds.heap) this.heapRoom.heard(from, m)
+    else if (m[0] === topicKinds.heap) this.heapRoom.heard(m)
     else this.hub.receive(from, m as EdgeMessage)
   }
 

@@ -138,9 +138,10 @@ export class EntityMemory {
     }
   }
 
-  /** Drops idle entities if there is too much in memory. */
-  settle(): void {
-    if (this.#bytes <= this.#maxBytes) return
+  /** Drops idle entities if there is too much in memory. `share`: of the bound; less of it while the heap is full. */
+  settle(share = 1): void {
+    const maxBytes = this.#maxBytes * share
+    if (this.#bytes <= maxBytes) return
     for (const slot of this.#slots) {
       if (slot.isUsed) {
         slot.isUsed = false
@@ -151,7 +152,7 @@ export class EntityMemory {
       if (!slot.cache.drop(slot)) continue
       this.#evicted.add()
       sometimes(true, 'partition: an entity was dropped from memory')
-      if (this.#bytes <= this.#maxBytes * keptShare) return
+      if (this.#bytes <= maxBytes * keptShare) return
     }
   }
 }

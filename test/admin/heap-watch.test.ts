@@ -1,14 +1,15 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { expect, onTestFinished, test } from 'vitest'
-import { realHeap, watchHeap } from '../../src/admin/heap-watch.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { watchHeap } from '../../src/admin/heap-watch.ts'
+import { silentLogger } from '../../src/ports.ts'
 import { countingMetrics } from '../session/edge-fixture.ts'
 
 test('the gauge of the heap follows what is alive', async () => {
   setFlagsFromString('--expose-gc')
   const collect = runInNewContext('gc') as () => void
   const values = new Map<string, number>()
-  onTestFinished(watchHeap(countingMetrics(values), 1_000))
+  onTestFinished(watchHeap(countingMetrics(values), 1_000, silentLogger).close)
   const liveMb = (): number => (collect(), (values.get('heap_live_bytes') ?? 0) / 1e6)
   const patient = { timeout: 10_000 }
   const held = [Array<number>(10_000_000).fill(0.5)]
@@ -20,7 +21,9 @@ test('the gauge of the heap follows what is alive', async () => {
 })
 
 test('a process that makes no garbage learns by measuring that memory is free again', async () => {
-  const heap = realHeap(1e6)
+  const heap = watchHeap(countingMetrics(new Map()), 1e6, silentLogger)
+  const warned = vi.spyOn(process, 'emitWarning')
+  onTestFinished(() => (heap.close(), warned.mockRestore()))
   let liveMb = 0
   onTestFinished(heap.watch((share) => (liveMb = share)))
   const measured = (): Promise<number> => new Promise((done) => heap.measure(() => done(liveMb)))
@@ -31,4 +34,6 @@ test('a process that makes no garbage learns by measuring that memory is free ag
   const full = await measured()
   held.pop()
   await expect.poll(measured, patient).toBeLessThan(full - 60)
+  expect(warned).not.toHaveBeenCalled()
+  expect(Reflect.get(process, 'emitWarning')).toBe(warned)
 })

@@ -45,6 +45,14 @@ test('an entity stays while it is in use or its changes are not in the store', (
   expect([cache.size, memory.bytes]).toEqual([2, 100])
 })
 
+test('a full heap leaves entities only a share of their bound', () => {
+  const memory = new EntityMemory(1_000, noMetrics)
+  const cache = new EntityCache(memory, () => 0)
+  for (let i = 0; i < 10; i++) hold(cache, `a${i}`)
+  memory.settle(0.5)
+  expect(memory.bytes).toBe(400)
+})
+
 test('a partition that is lost gives its memory back', () => {
   const memory = new EntityMemory(1_000, noMetrics)
   const cache = new EntityCache(memory, () => 0)

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import { believedMs, closeEveryMs, HeapRoom } from '../../src/edge/heap-room.ts'
+import { believedMs, closeAfterMs, HeapRoom, giveUpAfterMs } from '../../src/edge/heap-room.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { silentLogger } from '../../src/ports.ts'
+import type { HeapMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { countingMetrics } from '../session/edge-fixture.ts'
@@ -20,85 +21,121 @@ function alone(heap = new SetHeap(), time = new VirtualTime(0)) {
     logger: { ...silentLogger, warn: (fields) => void lines.push(fields) },
     metrics: countingMetrics(values),
   })
-  return { room, heap, time, values, lines }
+  const kept = new Set<number>()
+  room.whenFull((mayKeep) => (kept.add(mayKeep), 0))
+  return { room, heap, time, values, lines, kept }
 }
 
 test.each([
-  [[0.59], 100_000],
-  [[0.6], 1_000],
-  [[0.7], 250],
-  [[0.8], 50],
-  [[0.85], 0],
-  [[0.7, 0.1], 250],
-  [[0.7, 0.1, 0.1], 100_000],
-])('after collections that leave %j of the heap, a user may take %i topics', (shares, most) => {
-  const { room, heap } = alone()
+  [[0.79], 100_000, true],
+  [[0.8], 100, true],
+  [[0.85], 100, false],
+  [[0.85, 0.75], 100, true],
+  [[0.85, 0.74], 100_000, true],
+])('after collections that leave %j, a user may take %i topics', (shares, most, takesClients) => {
+  const { room, heap, time } = alone()
+  heap.measure = () => {}
   for (const share of shares) heap.collected(share)
-  expect([100_000, 1_000, 250, 50, 1].find((topics) => room.admits(topics)) ?? 0).toBe(most)
-  expect(room.takesClients).toBe(most > 0)
+  expect([100_000, 101, 100].find((topics) => room.admits(topics))).toBe(most)
+  expect(room.takesClients).toBe(takesClients)
+  time.advance(1_000)
+  expect(time.waiting).toBe(most === 100 ? 1 : 0)
 })
 
 test('lists that come at once count before they are measured, but not for long', () => {
   const { room, heap, time } = alone()
   const lists = (): number =>
     Array.from({ length: 30 }).filter(() => room.admits(2_000, 4e6)).length
-  heap.collected(0.21)
-  expect([lists(), room.admits(200)]).toEqual([10, true])
   heap.collected(0.41)
+  expect([lists(), room.admits(100)]).toEqual([10, true])
+  heap.collected(0.61)
   expect(lists()).toBe(5)
   time.advance(1_000)
   expect(lists()).toBe(5)
 })
 
-test('a tight heap names the cure once, and lets go although V8 never collects by itself', () => {
+test('a full heap names the cure once, and lets go although V8 never collects by itself', () => {
   const { room, heap, time, values, lines } = alone()
-  heap.collected(0.72)
+  heap.collected(0.82)
   time.advance(10_000)
-  expect(room.admits(251)).toBe(false)
-  expect(lines).toEqual([
-    { percent: 72, topicsPerUser: 250, cure: expect.stringContaining('--max-old-space-size') },
-  ])
-  expect(Object.fromEntries(values)).toEqual({ heap_tight: 1, heap_refusals_total: 1 })
+  expect(room.admits(101)).toBe(false)
+  expect(lines).toEqual([{ percent: 82, cure: expect.stringContaining('--max-old-space-size') }])
+  expect([values.get('heap_full'), values.get('heap_refusals_total')]).toEqual([1, 1])
   heap.share = 0.3
   time.advance(2_000)
-  expect([room.admits(100_000), values.get('heap_tight'), time.waiting]).toEqual([true, 0, 0])
+  expect([room.admits(100_000), values.get('heap_full'), time.waiting]).toEqual([true, 0, 0])
 })
 
-test('a heap that takes long to measure is measured seldom, unless it is full', () => {
-  const { heap, time } = alone()
+test('measuring takes a third of the time at most, and nobody is closed for one measurement', () => {
+  const { heap, time, kept } = alone()
   heap.measure = (done) =>
-    void time.after(1_500, () => {
-      heap.collected(heap.share)
+    void time.after(4_000, () => {
+      heap.collected(at.length === 0 ? 0.7 : 0.9)
       done()
       at.push(time.monotonic())
     })
   const at: number[] = []
-  heap.collected(0.7)
-  time.advance(40_000)
-  expect(at).toEqual([2_500, 32_500])
-  heap.collected(0.8)
-  time.advance(5_000)
-  expect(at.slice(2)).toEqual([42_500, 44_500])
+  heap.collected(0.9)
+  time.advance(6_000)
+  expect([...kept]).toEqual([])
+  heap.collected(0.9)
+  time.advance(30_000)
+  expect(at).toEqual([4_000, 16_000, 28_000])
 })
 
 test('those with most are closed first, and only while the heap stays full', () => {
-  const { room, heap, time } = alone()
-  const kept = new Set<number>()
-  room.whenFull((mayKeep) => (kept.add(mayKeep), 0))
+  const { heap, time, kept } = alone()
   for (const share of [0.9, 0.9, 0.7]) heap.collected(share)
-  time.advance(10 * closeEveryMs)
+  time.advance(10 * closeAfterMs)
   expect([...kept]).toEqual([])
   heap.collected(0.81)
-  time.advance(2 * closeEveryMs)
-  expect([...kept]).toEqual([1_000, 200])
-  time.advance(10 * closeEveryMs)
-  expect([[...kept], room.admits(10), room.admits(11)]).toEqual([[1_000, 200, 50, 10], true, false])
+  time.advance(2 * closeAfterMs)
+  expect([...kept]).toEqual([1_000])
+  time.advance(10 * closeAfterMs)
+  expect([...kept]).toEqual([1_000, 100])
 })
 
-const closable = (client: Client): Client => Object.assign(client, { tooSlow: () => client.gone() })
-const groups = Array.from({ length: 60 }, (_, n) => grpTopic(9, n + 1))
+test('a heap that nothing frees refuses for a minute, and again only after it has had room', () => {
+  const { room, heap, time, lines } = alone()
+  const state = (): unknown[] => [room.admits(101), room.takesClients, time.waiting]
+  heap.collected(0.9)
+  time.advance(giveUpAfterMs - 1)
+  expect(state()).toEqual([false, false, 1])
+  time.advance(1_000)
+  for (const share of [0.95, 0.78, 0.82]) heap.collected(share)
+  expect([state(), lines.length]).toEqual([[true, true, 0], 2])
+  for (const share of [0.7, 0.9]) heap.collected(share)
+  expect(state()).toEqual([false, false, 1])
+})
 
-/** Node 1 owns all topics, and the sessions are on node 2. `heavy` is attached to 61 groups, and has them in its list. */
+test('for a minute after an owner was full, long lists come back one by one', () => {
+  const { room, time } = alone()
+  const lists = (): number => [1, 2, 3].filter(() => room.admits(1_000, 1)).length
+  room.heard([47, 0])
+  time.advance(believedMs)
+  expect([lists(), room.admits(100, 1), room.admits(1_000)]).toEqual([1, true, true])
+  time.advance(2_000)
+  expect(lists()).toBe(1)
+  time.advance(giveUpAfterMs)
+  expect(lists()).toBe(3)
+})
+
+test.each([-1, NaN, Infinity, null, undefined, 'x'])(
+  'an owner that says %s touches no ordinary user, and is believed only for a moment',
+  (fullMs) => {
+    const { room, time, kept } = alone()
+    room.heard([47, fullMs] as HeapMessage)
+    expect([room.admits(100), room.takesClients, time.waiting]).toEqual([true, true, 0])
+    expect(Math.min(...kept)).toBeGreaterThanOrEqual(100)
+    time.advance(believedMs)
+    expect(room.admits(100_000)).toBe(true)
+  },
+)
+
+const closable = (client: Client): Client => Object.assign(client, { tooSlow: () => client.gone() })
+const groups = Array.from({ length: 110 }, (_, n) => grpTopic(9, n + 1))
+
+/** Node 1 owns all topics, and the sessions are on node 2. `heavy` is attached to 111 groups, and has them in its list. */
 async function cluster() {
   const { world, clients } = await Scene.make({ nodes: 3, owner: 1, place: () => 2 }, 2)
   const [heavy, light] = [closable(clients[0]!), closable(clients[1]!)]
@@ -131,24 +168,45 @@ test.each([
     expect([heavyPhone.hasEnded, phone.hasEnded]).toEqual([code === 503, false])
     light.publish(group, 'still here')
     world.node(node).heap.share = 0.3
-    await world.settle(2_000)
+    await world.settle(believedMs + 2_000)
     expect([heavy.data(group), await make(heavy, 4)]).toEqual([[[1, 'still here']], 200])
   },
 )
 
-test('in the fullest heap only root attaches, until that owner is gone', async () => {
-  const { world, light, fill, make } = await cluster()
+test('an owner that stays full never touches an ordinary user of another node, and others only for a minute', async () => {
+  const { world, heavy, light, fill, make } = await cluster()
+  for (let n = 1; n <= 50; n++) await make(light, n)
+  await light.me()
+  await fill(1, 0.95, 20_000)
+  const phone = closable(light.beside('a'))
+  const codes = [await phone.me(), await phone.sub(group), await phone.sub(grpTopic(8, 1))]
+  expect(codes.map(({ code }) => code)).toEqual([200, 200, 200])
+  phone.publish(group, 'here')
+  await world.settle()
+  expect(light.data(group)).toEqual([[1, 'here']])
+  expect([heavy.hasEnded, light.hasEnded, phone.hasEnded]).toEqual([true, false, false])
+  await world.settle(45_000)
+  const back = closable(heavy.beside('b'))
+  await back.me()
+  await world.settle(10_000)
+  expect(back.hasEnded).toBe(false)
+})
+
+test('root attaches beside a full owner, and all do when that owner is gone', async () => {
+  const { world, heavy, fill, make } = await cluster()
   await fill(1, 0.85)
-  expect(await light.me()).toMatchObject({
+  expect(await heavy.sub(grpTopic(8, 1), { create: 'grp' })).toMatchObject({
     code: 503,
     params: { reason: expect.stringContaining('heap') },
   })
-  expect(await make(Object.assign(light.beside('root'), { level: 'root' }), 1)).toBe(200)
+  const root = Object.assign(heavy.beside('root'), { level: 'root' })
+  for (const topic of groups) root.send(topic, { kind: 'sub' })
+  expect(await make(root, 2)).toBe(200)
   world.cut.add('1 2').add('1 3')
   world.kill(1)
   for (const it of world.groups.slice(1)) it.elect(3)
   await world.settle(believedMs + 1_000)
-  expect((await light.me()).code).toBe(200)
+  expect(await make(heavy, 3)).toBe(200)
 })
 
 test('P4: a failover that fills the new owner closes only those who hold much, and only if the heap stays full', async () => {
@@ -162,11 +220,11 @@ test('P4: a failover that fills the new owner closes only those who hold much, a
   const ended = (): boolean[] => [heavy, onMe, inRoom, root, light].map((it) => it.hasEnded)
   world.kill(1)
   for (const it of world.groups.slice(1)) it.elect(3)
-  await fill(3, 0.82, closeEveryMs)
+  await fill(3, 0.82, closeAfterMs)
   light.publish(group, 'one', false)
   await world.settle()
   expect([heavy.data(group), ended()]).toEqual([[[1, 'one']], [false, false, false, false, false]])
-  await world.settle(2 * closeEveryMs + 1_000)
+  await world.settle(2 * closeAfterMs + 1_000)
   expect(ended()).toEqual([true, true, false, false, false])
   inRoom.publish(group, 'two')
   expect([await make(light, 1), light.data(group).flat()]).toEqual([200, [1, 'one', 2, 'two']])
