@@ -45,6 +45,7 @@ const versions = [
   '0.3.27',
   '0.3.28',
   '0.3.29',
+  '0.3.30',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
