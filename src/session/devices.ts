@@ -94,13 +94,14 @@ export function tellDevice(session: Session, before = ''): Promise<void> | null 
     takeAgain(answer, firstPauseMs)
   }
   // An earlier user's notices must end. The claim is not repeated: the user may have logged out by another connection since.
+  // After so long, a login that seems later is later. So this goes without `despiteClocks`.
   const takeAgain = (answer: EntityResponse | Unanswered, pauseMs: number): void => {
     if (!(answer instanceof Unanswered) || answer.why === 'internal') return
     deps.timers.after(pauseMs, () => {
       if (session.hasEnded || underWay.get(session) !== done) return
       deps.metrics.deviceRetries.add()
       const longer = Math.min(2 * pauseMs, maxPauseMs)
-      takeFromOther(topics, uid, device).then((next) => takeAgain(next, longer), failed)
+      takeFromOther(deps.topics, uid, device).then((next) => takeAgain(next, longer), failed)
     })
   }
   const failed = (error: unknown): void =>

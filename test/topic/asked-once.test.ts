@@ -193,9 +193,9 @@ test('one account cannot take all room for logouts', async () => {
 })
 
 /** Ben logs in on Ann's phone, and no owner answers for a minute. */
-async function withPhoneLent(takesDevices = true) {
+async function withPhoneLent(takesDevices = true, behindMs = 0) {
   const it = await withPhone()
-  const deps = { ...it.deps, options: { takesDevices } }
+  const deps = { ...it.deps, options: { takesDevices }, clock: it.world.time.ahead(-behindMs) }
   const his = { ...it.session(), deps, uid: benId, device: 'phone', hasEnded: false }
   it.world.kill(1)
   void tellDevice(his as unknown as Session)
@@ -219,8 +219,8 @@ test.for([true, false])(
   },
 )
 
-test('that does not undo a later login of the earlier user', async () => {
-  const { world, settled, tell, devices, retries } = await withPhoneLent()
+test.for([0, 30_000])('that undoes no later login, with a clock %i ms behind', async (behindMs) => {
+  const { world, settled, tell, devices, retries } = await withPhoneLent(true, behindMs)
   await world.start(2)
   await settled(tell('phone'))
   expect(retries()).toBe(5)
