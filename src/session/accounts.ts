@@ -25,12 +25,13 @@ const storingMs = 500
 /** How often a reset ends all logins while these go on changing the password. Above: its outcome is unknown. */
 const maxResetRounds = 3
 
-/** The user's card. Null if there is no such user. Undefined if no answer comes in time. */
+/** The user's card. Null if there is no such user. Undefined if no answer comes before `deadline`, monotonic ms; missing: within 4 s. */
 export async function cardOf(
   deps: Pick<SessionDeps, 'topics'>,
   uid: UserId,
+  deadline?: number,
 ): Promise<UserCard | null | undefined> {
-  const answer = await deps.topics.ask(uid, { kind: 'card' })
+  const answer = await deps.topics.ask(uid, { kind: 'card' }, deadline)
   return answer === null || answer === undefined || isCard(answer) ? answer : undefined
 }
 
@@ -39,9 +40,10 @@ export async function cardSoon(
   deps: SessionDeps,
   uid: UserId,
   until = deps.clock.monotonic() + cardPatienceMs,
+  deadline?: number,
 ): Promise<UserCard | null | undefined> {
   for (;;) {
-    const card = await cardOf(deps, uid)
+    const card = await cardOf(deps, uid, deadline)
     if (card !== null || deps.clock.monotonic() >= until) return card
     await new Promise<void>((resolve) => deps.timers.after(cardRetryMs, resolve))
   }
@@ -58,7 +60,7 @@ export async function cardAfter(
   until: number,
 ): Promise<UserCard | undefined> {
   while (deps.clock.monotonic() < until) {
-    const card = await cardOf(deps, uid)
+    const card = await cardOf(deps, uid, until)
     if (card && card.serial > serial) return card
     await new Promise<void>((resolve) => deps.timers.after(cardRetryMs, resolve))
   }

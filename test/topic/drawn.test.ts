@@ -55,3 +55,7 @@ test.for([
 ] as const)('an app %s', async ([, seed]) => {
   expect(await playDrawn(lists, seed)).toEqual([])
 })
+
+test('a sign-up is answered in time although the account that has its name does not answer', async () => {
+  expect(await playDrawn(invitations, 344, { isSkewed: true })).toEqual([])
+})

@@ -234,8 +234,8 @@ async function madeBefore(
   if (login === undefined) return null
   const known = await deps.topics.ask(loginKey(login), { kind: 'login-find' }, until)
   if (known === undefined) return refusal('no-owner') // nothing was changed yet
-  if (!isLoginRecord(known) || (await isFreed(session, known.uid))) return null
-  const card = await cardSoon(deps, known.uid, until - checkingMs)
+  if (!isLoginRecord(known) || (await isFreed(session, known.uid, until))) return null
+  const card = await cardSoon(deps, known.uid, until - checkingMs, until)
   if (card && (card.state !== 'ok' || at - card.created > repeatedWithinMs)) return taken
   if (hasOtherLogin(card, login)) return taken
   const checked = deps.passwords.check({ address, login, password }, known.secret)
@@ -259,10 +259,10 @@ function sendCodes({ deps, lang }: Session, uid: UserId, addresses: readonly Pro
 }
 
 /** Whoever never proved the address that is required here does not keep a login name for ever. */
-async function isFreed({ deps }: Session, holder: UserId): Promise<boolean> {
+async function isFreed({ deps }: Session, holder: UserId, until: number): Promise<boolean> {
   const required = deps.codes?.required ?? []
   if (required.length === 0) return false
-  return (await deps.topics.order(holder, { kind: 'expire', required })) === true
+  return (await deps.topics.order(holder, { kind: 'expire', required }, until)) === true
 }
 
 /** Hashing is expensive and many names are taken, so look first ({@link madeBefore}). This decides. */
@@ -288,7 +288,7 @@ async function admitNew(
 ): Promise<Refusal | void> {
   const { deps } = session
   const { login = '' } = account
-  const card = await cardSoon(deps, account.uid, until)
+  const card = await cardSoon(deps, account.uid, until, until)
   if (!card) return refusal('no-answer') // the account is there, or will be
   const { uid, level, serial = firstSerial } = account
   // A program that hears of new accounts may have suspended this one already.
