@@ -67,6 +67,8 @@ export class MemberLane {
       return { outcome: ended, error, told: { ...who, seq: params['seq'] } }
     })
     if (outcome === 'fail') await sleep(this.#lane.prng.between(...knockMs))
+    // An eviction that came meanwhile may be that of an earlier stay. Then we are attached, and this stream would run into the next.
+    if (outcome === 'ok' && this.#place === undefined) this.#lane.leave()
   }
 
   async #send(topic: string): Promise<void> {
