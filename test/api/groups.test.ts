@@ -318,3 +318,17 @@ test('a list that is null is not there', async () => {
   expect(answers.map(({ status }) => status)).toEqual([200, 400, 201, 202])
   expect((await api.get(path)).body.tags).toEqual(['food'])
 })
+
+test('a call that is repeated under its key keeps to the user whom it found first', async () => {
+  const { owner, path } = await closedGroup()
+  const make = () => api.post('/v1/users', { externalId: 'shop:heir' })
+  const give = (key: string) => api.call('PUT', `${path}/owner/shop:heir`, undefined, key)
+  await make()
+  expect((await give('first')).status).toBe(422) // no member, so no answer is kept
+  await api.call('DELETE', '/v1/users/shop:heir')
+  await expect.poll(async () => (await make()).status).toBe(201)
+  await api.call('PUT', `${path}/members/shop:heir`)
+  expect((await give('first')).status).toBe(422)
+  expect((await api.get(path)).body).toMatchObject({ owner })
+  expect((await give('second')).body).toEqual({ changed: true })
+})
