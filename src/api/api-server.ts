@@ -1,5 +1,4 @@
 import { isUtf8 } from 'node:buffer'
-import { randomUUID } from 'node:crypto'
 import type { AddressInfo } from 'node:net'
 import { Ajv } from 'ajv'
 import fastify from 'fastify'
@@ -16,23 +15,22 @@ import { meterStrangers } from '../session/stranger-meters.ts'
 import type { StrangerMetering } from '../session/stranger-meters.ts'
 import { dropIdleType, hasBody } from '../session/request-body.ts'
 import { misfit } from '../session/schema.ts'
-import { minted } from '../session/session-deps.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
 import { requestValues, withKeptNumbers } from '../wire/exact-numbers.ts'
 import { measure } from '../wire/json-text.ts'
 import { ApiConnections } from './api-connections.ts'
 import type { ApiConnectionsDeps } from './api-connections.ts'
-import { AppAccess, appKeyIn } from './app-access.ts'
+import { AppAccess } from './app-access.ts'
+import { CallRunner } from './call-runner.ts'
+import type { AdmittedCall } from './call-runner.ts'
 import { descriptionOperations } from './description-operations.ts'
 import { fileOperations } from './file-operations.ts'
 import { groupOperations } from './group-operations.ts'
 import { listOperations } from './list-operations.ts'
 import { messageOperations } from './message-operations.ts'
-import { keyForTopic, keyIn, OnceOnly } from './once.ts'
-import type { StoredUpload } from './once.ts'
 import { answerSchema, bodySchema, openApi, withoutNullLists } from './open-api.ts'
 import { JsonText } from './operation.ts'
-import type { Api, ApiCall, Operation } from './operation.ts'
+import type { Api, Operation } from './operation.ts'
 import { bodyOf, Problem } from './problem.ts'
 import { reactionOperations } from './reaction-operations.ts'
 import { scheduledOperations } from './scheduled-operations.ts'
@@ -89,7 +87,7 @@ export class ApiServer {
   readonly #app: FastifyInstance
   readonly #deps: ApiServerDeps
   readonly #access: AppAccess
-  readonly #once: OnceOnly
+  readonly #runner: CallRunner
   readonly #connections: ApiConnections
   readonly #meters: HttpMeters
   readonly #refused: Counter
@@ -97,9 +95,8 @@ export class ApiServer {
 
   constructor(deps: ApiServerDeps) {
     this.#deps = deps
-    const { hub: topics } = deps.api
-    this.#access = new AppAccess({ ...deps, topics })
-    this.#once = new OnceOnly({ ...deps, topics })
+    this.#access = new AppAccess({ ...deps, topics: deps.api.hub })
+    this.#runner = new CallRunner(deps.api, deps.logger)
     this.#connections = new ApiConnections(deps)
     this.#refused = deps.metrics.counter(
       'api_refused_total',
@@ -206,7 +203,7 @@ export class ApiServer {
       },
       handler: async (request, reply) => {
         const began = this.#deps.clock.monotonic()
-        const answer = await this.#carryOut(one, request, reply)
+        const answer = await this.#runner.carryOut(one, this.#callOf(one, request, reply))
         seconds.observe((this.#deps.clock.monotonic() - began) / 1_000)
         reply.code(one.status ?? 200)
         const text =
@@ -218,64 +215,24 @@ export class ApiServer {
     })
   }
 
-  async #carryOut(
-    one: Operation,
-    request: FastifyRequest,
-    reply: FastifyReply,
-  ): Promise<Json | JsonText> {
-    const { api } = this.#deps
+  #callOf(one: Operation, request: FastifyRequest, reply: FastifyReply): AdmittedCall {
+    const { raw, url, headers, ip: address } = request
     const app = apps.get(request) as AppKey
-    const { params, query } = request as Pick<ApiCall<unknown>, 'params' | 'query'>
-    const body = withoutNullLists(one, request.body)
-    const text = texts.get(request) ?? ''
-    const repeated = (): void => void reply.header('idempotent-replayed', 'true')
-    const type = request.raw.headersDistinct['content-type']?.[0] ?? '' // as sent: an empty file has one, too
-    const size = Number(request.headers['content-length'] ?? 0)
-    const file = { body: request.raw, size, address: request.ip, type }
-    const call = { app, by: `app ${app.id}`, params, query, body, text, repeated, file }
-    const run = (id: string, more = {}) =>
-      one.run(api, { ...call, id, ...more } as unknown as ApiCall<never>)
-    const mint = (): string => this.#idFor(one)
-    const idempotencyKey = one.method === 'GET' ? undefined : keyIn(request.headers)
-    // Only its content tells whether a file came before, so it is stored first. One whose name nobody is told goes by itself.
-    const kept = one.takesFile === true ? await run(mint()) : undefined
-    // The body has come by now. That may have taken minutes.
-    if (admittedEarly.has(request)) await this.#access.confirm(app)
-    if (one.method === 'GET' || one.changesNothing === true) return run(mint())
-    const hasPassword = (body as { readonly password?: string } | undefined)?.password !== undefined
-    const appSecret = hasPassword ? appKeyIn(request.headers.authorization)?.secret : undefined
-    const write = {
-      app: app.id,
-      appSecret,
-      idempotencyKey,
-      text: `${one.method} ${request.url}\n${text}`,
+    const { params, query } = request as Pick<AdmittedCall, 'params' | 'query'>
+    const type = raw.headersDistinct['content-type']?.[0] ?? '' // as sent: an empty file has one, too
+    return {
+      app,
+      url,
+      headers,
+      params,
+      query,
+      body: withoutNullLists(one, request.body),
+      text: texts.get(request) ?? '',
+      file: { body: raw, size: Number(headers['content-length'] ?? 0), address, type },
+      repeated: () => void reply.header('idempotent-replayed', 'true'),
+      // The body may have taken minutes.
+      confirm: () => (admittedEarly.has(request) ? this.#access.confirm(app) : undefined),
     }
-    if (one.isKeyedByTopic === true) {
-      const id = mint()
-      return run(id, { idempotencyKey: keyForTopic(write, id) })
-    }
-    const carryOut = async (id: string): Promise<Json> => {
-      const same = await this.#once.withFirstUser(write, params, one, api.accounts)
-      try {
-        return (await run(id, { params: same })) as Json
-      } catch (error) {
-        const isGone = error instanceof Problem && error.status === 404
-        if (isGone && one.ifGone !== undefined) return one.ifGone
-        throw error
-      }
-    }
-    const done = await (kept === undefined
-      ? this.#once.run(write, mint, carryOut)
-      : this.#once.firstUpload(write, kept as StoredUpload))
-    if (done.repeated) repeated()
-    return done.answer
-  }
-
-  #idFor({ mints }: Operation): string {
-    if (mints === undefined) return randomUUID()
-    const id = minted(() => this.#deps.api.mint[mints](), this.#deps.logger)
-    if (id === null) throw new Problem('no-id')
-    return id
   }
 
   /** The text is kept, because messages are passed on as they were written. */

@@ -1,6 +1,6 @@
 import { Accounts } from '../../src/api/accounts.ts'
 import { operations } from '../../src/api/api-server.ts'
-import { keyForTopic, OnceOnly } from '../../src/api/once.ts'
+import { CallRunner } from '../../src/api/call-runner.ts'
 import type { Api } from '../../src/api/operation.ts'
 import { Problem } from '../../src/api/problem.ts'
 import { makeProducerId } from '../../src/ids/producer-id.ts'
@@ -33,11 +33,10 @@ export class Apis {
       session: () => makeProducerId(clock.now(), this.#count++),
     }
     const tokens = { issue: () => '' }
-    const accounts = new Accounts(hub)
     const api = {
       hub,
       topics: hub,
-      accounts,
+      accounts: new Accounts(hub),
       mint,
       clock,
       tokens,
@@ -52,21 +51,10 @@ export class Apis {
       return found === null ? [] : [[it, found.groups] as const]
     })[0]!
     const text = JSON.stringify(body)
-    const write = { app: app.id, idempotencyKey, text: line + text }
-    const call = { app, by: app.id, params, query: {}, body, text, repeated() {} }
-    const run = (id: string, more = {}): Promise<any> =>
-      one
-        .run(api, { ...call, ...more, id, idempotencyKey: keyForTopic(write, id) } as never)
-        .catch((error) => {
-          if (error.status === 404 && one.ifGone !== undefined) return one.ifGone
-          throw error
-        })
-    const next = mint[one.mints ?? 'session']
-    if (one.method === 'GET' || one.changesNothing || one.isKeyedByTopic) return run(next())
-    const once = new OnceOnly({ topics: hub, clock, logger: silentLogger })
-    const carryOut = async (id: string) =>
-      run(id, { params: await once.withFirstUser(write, params ?? {}, one, accounts) })
-    return (await once.run(write, next, carryOut)).answer
+    const headers = { 'idempotency-key': idempotencyKey }
+    const sent = { url: line, headers, params: params ?? {}, query: {}, body, text }
+    const call = { app, ...sent, repeated() {}, confirm() {} }
+    return new CallRunner(api, silentLogger).carryOut(one, call as never)
   }
 }
 
