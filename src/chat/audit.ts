@@ -5,7 +5,7 @@ import type { Actor, Command } from './command.ts'
 import type { Entity, EntityResult, Env, Row } from './entity.ts'
 import type { Fact } from './fact.ts'
 import type { OutboxItem, Outcome, Write } from './outcome.ts'
-import { doneBefore, draft, replies, respond } from './replies.ts'
+import { draft, replies, respond } from './replies.ts'
 import { fromJsonRow, jsonRow } from './row-bytes.ts'
 import { tables } from './tables.ts'
 
@@ -62,8 +62,10 @@ export function withAudit(
   const behind = command.admin ?? actor.realUser
   const by = behind ?? (isAsRoot(actor, command, whom) ? actor.uid : undefined)
   if (by === undefined) return outcome
-  const isDone = outcome.parts.some((part) => part.kind === 'ctrl' && part.code < 300)
-  if (!isDone || outcome.parts[0] === doneBefore) return outcome
+  const isDone = outcome.parts.some(
+    (part) => part.kind === 'ctrl' && part.code < 300 && part.isRepeated !== true,
+  )
+  if (!isDone) return outcome
   const what = command.kind === 'del' ? `delete ${command.what}` : 'set'
   const member = command.kind === 'set' ? command.sub?.user : command.user
   const about = member === undefined ? '' : `, member ${member}`

@@ -1,7 +1,7 @@
 import { sometimes } from '../assert.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Command } from './command.ts'
-import { doneBefore, replies } from './replies.ts'
+import { replies } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 import type { TopicState } from './topic-state.ts'
 import type { Turn } from './turn.ts'
@@ -16,7 +16,7 @@ export function wasDone({ s, actor }: Turn, command: Command): CtrlPart | null {
   if (!('key' in command) || command.key === undefined) return null
   const { kind } = s.producers.look(actor.uid, command.key, 1)
   sometimes(kind === 'known', 'chat: a keyed change came twice')
-  if (kind === 'known') return doneBefore
+  if (kind === 'known') return replies.doneBefore
   return kind === 'forgotten' ? replies.keyRetired : null
 }
 

@@ -30,6 +30,8 @@ export type ReplyPart =
       /** What failed; for codes from 400. */
       readonly error?: ErrorCode
       readonly params?: { readonly [key: string]: Json }
+      /** A keyed change has come again, and nothing was done this time. Clients do not see it. */
+      readonly isRepeated?: true
     }
   | {
       readonly kind: 'meta'

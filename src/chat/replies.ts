@@ -17,6 +17,7 @@ export type CtrlPart = Extract<ReplyPart, { kind: 'ctrl' }>
 /** Answers without parameters. */
 export const replies = {
   ok: { kind: 'ctrl', code: 200 },
+  doneBefore: { kind: 'ctrl', code: 200, isRepeated: true },
   notModified: { kind: 'ctrl', code: 304 },
   notJoined: { kind: 'ctrl', code: 304, text: 'not joined' },
   noAction: { kind: 'ctrl', code: 304, text: 'no action' },
@@ -123,6 +124,3 @@ export interface Draft {
 export function draft(...parts: ReplyPart[]): Draft {
   return { parts, events: [], outbox: [] }
 }
-
-/** The answer to a keyed change that comes again. Its caller sees `ok`; the audit log does not hear of it. */
-export const doneBefore: CtrlPart = { ...replies.ok }

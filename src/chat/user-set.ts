@@ -11,7 +11,7 @@ import type { Actor, SessionId, SetCommand, SetDesc } from './command.ts'
 import type { Env } from './entity.ts'
 import type { Fact } from './fact.ts'
 import type { OutboxItem, Revocation } from './outcome.ts'
-import { acs, doneBefore, malformedReply, ok, replies, unreadableRights } from './replies.ts'
+import { acs, malformedReply, ok, replies, unreadableRights } from './replies.ts'
 import type { CtrlPart, Draft } from './replies.ts'
 import { changedUserDefaults } from './rights.ts'
 import { parseMode } from './access-mode.ts'
@@ -47,7 +47,7 @@ export function setMe(t: MeTurn, command: SetCommand): void {
   const { actor, account, d } = t
   const { key } = command
   if (key !== undefined && account.orders?.includes(key) === true)
-    return void d.parts.push(doneBefore)
+    return void d.parts.push(replies.doneBefore)
   if (account.state === 'susp' && actor.level !== 'root') return void d.parts.push(replies.denied)
   const tags = command.tags === undefined ? undefined : decideTags(t, command)
   if (d.claims !== undefined) return void d.parts.push(replies.duplicate)
