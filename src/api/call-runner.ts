@@ -9,8 +9,10 @@ import type { StoredUpload, WriteRequest } from './once.ts'
 import type { Api, ApiCall, JsonText, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
 
+type AddedHere = 'by' | 'id' | 'asAtFirst' | 'idempotencyKey'
+
 /** A call that its app key may make, and that fits the schemas of its operation. */
-export interface AdmittedCall extends Omit<ApiCall<unknown>, 'by' | 'id' | 'idempotencyKey'> {
+export interface AdmittedCall extends Omit<ApiCall<unknown>, AddedHere> {
   /** Path and query, as they were sent. */
   readonly url: string
   readonly headers: IncomingHttpHeaders
@@ -48,8 +50,9 @@ export class CallRunner {
     }
     const attempt = async (id: string): Promise<Json> => {
       const params = await this.#once.withFirstUser(write, call.params, one, api.accounts)
+      const asAtFirst = (what: string, own: string) => this.#once.asAtFirst(write, what, own)
       try {
-        return (await run(id, { params })) as Json
+        return (await run(id, { params, asAtFirst })) as Json
       } catch (error) {
         const isGone = error instanceof Problem && error.status === 404
         if (isGone && one.ifGone !== undefined) return one.ifGone

@@ -87,7 +87,8 @@ const changeGroup = operation<GroupChangeBody>({
     if (tags === undefined) return describe(api, user, topic, call.id, desc)
     // An owner carries out each part by itself. So the tags go when the rest is known to pass, and the rest when they have.
     if (desc.public !== undefined) checkPublic(desc.public, (await topicFactsOf(api, topic)).public)
-    const command = { kind: 'set', tags: tags.length === 0 ? [clearMark] : tags } as const
+    const key = await call.asAtFirst('tags', api.mint.session()) // an owner takes one command for each key
+    const command = { kind: 'set', tags: tags.length === 0 ? [clearMark] : tags, key } as const
     const { code } = await actAs(api.topics, user, call.id, topic, command)
     const { changed } = await describe(api, user, topic, call.id, desc)
     return { changed: changed || code < 300 }

@@ -11,6 +11,7 @@ import { noUser } from './accounts.ts'
 import { actAs, isClosed } from './acting.ts'
 import type { ActingUser } from './acting.ts'
 import { topicFactsOf } from './named-topics.ts'
+import { keepToFirst } from './once.ts'
 import { anyJson, maybe, operation, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
@@ -73,7 +74,8 @@ const create = operation<CreateBody>({
     }),
   },
   mints: 'group',
-  async run(api, { app, by, body, id }) {
+  async run(api, call) {
+    const { app, by, body, id } = call
     if (body.owner === undefined && app.as === undefined) {
       throw new Problem('malformed', 'say in "owner" who owns the group')
     }
@@ -83,6 +85,7 @@ const create = operation<CreateBody>({
     const deleted = found.find(({ state }) => state === 'del')
     if (deleted !== undefined) throw noUser(deleted.uid)
     const others = new Set(found.map(({ uid }) => uid).filter((uid) => uid !== user.uid))
+    await keepToFirst(call, [body.owner, ...(body.members ?? [])], [user.uid, ...others])
     const topic = id as TopicName
     const { tags, public: shown } = body
     const desc = {

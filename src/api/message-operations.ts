@@ -14,6 +14,7 @@ import { actAs, isClosed, publishAs } from './acting.ts'
 import type { ActingUser, CommandResult } from './acting.ts'
 import { cursorAt } from './cursors.ts'
 import { readerOf, rightsIn, topicFactsOf, topicFor, namedTopic } from './named-topics.ts'
+import { keepToFirst } from './once.ts'
 import { anyJson, JsonText, maybe, operation, topicText, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
@@ -296,11 +297,13 @@ const erase = operation({
   params: { topic: topicText, seq: { ...seqNumber, minimum: 1 } },
   query: { as: { ...userText, description: 'if the topic is a user: one of the two of the chat' } },
   answer: { deleted: { type: 'boolean', description: 'false: it was gone already' } },
-  async run(api, { app, by, params, query }) {
+  async run(api, call) {
+    const { app, by, params, query } = call
     const seq = Number(params['seq'])
     const bot = app.as === undefined ? null : await api.accounts.acting(app, undefined)
     // A bot has no view but its own.
     const [topic] = await namedTopic(api, { app, params, query: bot === null ? query : {} })
+    await keepToFirst(call, [params['topic'], query['as']?.toString()], [topic])
     if (bot !== null && !(await isOwn(api, topic, seq, bot))) return { deleted: false }
     const erased = await api.accounts.order(topic, { kind: 'erase', seq, admin: by })
     return { deleted: erased === true }

@@ -66,9 +66,16 @@ export class OnceOnly {
     return { answer, repeated: id !== own }
   }
 
+  /** What the first attempt had as `what`. If this is the first: `own`. It is stored under a further key, for one more commit. */
+  async asAtFirst(request: WriteRequest, what: string, own: string): Promise<string> {
+    if (request.idempotencyKey === undefined) return own
+    const idempotencyKey = `${request.idempotencyKey}\n${what}` // no header has a line break
+    return (await this.#begin({ ...request, idempotencyKey }, own)).id
+  }
+
   /**
-   * A name may pass to somebody else. So the parts of a path come back with the id of the user whom the first attempt found,
-   * which is stored under a second key. For a call that deletes, to find nobody is a success, and so is stored, too.
+   * A name may pass to somebody else. So the parts of a path come back with the id of the user whom the first attempt found.
+   * For a call that deletes, to find nobody is a success, and so is stored, too.
    */
   async withFirstUser(
     request: WriteRequest,
@@ -81,8 +88,7 @@ export class OnceOnly {
       return params
     const found = await accounts.holder(user)
     if (found === null && ifGone === undefined) return params
-    const second = { ...request, idempotencyKey: `${idempotencyKey}\nuser` } // no header has a line break
-    return { ...params, user: (await this.#begin(second, found ?? '')).id }
+    return { ...params, user: await this.asAtFirst(request, 'user', found ?? '') }
   }
 
   /** Each attempt has stored a file, and all answer with the first. That answer is its id, so the two are kept in one step. */
@@ -114,6 +120,21 @@ export class OnceOnly {
       this.#logger.error({ error: String(error) }, 'an answer could not be kept')
     })
   }
+}
+
+/**
+ * For names in other places than `{user}`. Throws a Problem if the first attempt has found others under them. There may be a
+ * thousand, so only a hash is stored.
+ */
+export async function keepToFirst(
+  { asAtFirst }: Pick<ApiCall<never>, 'asAtFirst'>,
+  said: readonly (string | undefined)[],
+  found: readonly string[],
+): Promise<void> {
+  if (said.every((it) => it === undefined || parseUserId(it) !== null || found.includes(it))) return
+  const own = hashOf(found.join())
+  if ((await asAtFirst('names', own)) === own) return
+  throw new Problem('user-not-found', 'a name has passed to somebody else since the first attempt')
 }
 
 /** Undefined: the caller has sent none. */

@@ -44,6 +44,8 @@ export interface ApiCall<Body> {
   readonly text: string
   /** For a write: an id that nobody else has, and that repetitions have, too. */
   readonly id: string
+  /** For a write: what its first attempt had as `what`. If this is the first: `own`. */
+  readonly asAtFirst: (what: string, own: string) => Promise<string>
   /** For an operation that `isKeyedByTopic`; made up if the caller sent none. */
   readonly idempotencyKey: IdempotencyKey
   /** Of an operation that `takesFile`. */

@@ -3,6 +3,7 @@ import { kindOf, parseTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { PushContent, PushTarget } from '../session/live-sessions.ts'
 import type { PushResult } from './cluster-sessions.ts'
+import { keepToFirst } from './once.ts'
 import { operation, userText } from './operation.ts'
 import type { Api, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
@@ -49,7 +50,8 @@ const push = operation<PushBody>({
     sessions: { ...count, description: 'that got it; with all: that will get it' },
     silentNodes: { ...count, description: 'that did not say whether their sessions got it' },
   },
-  async run(api, { body, id }) {
+  async run(api, call) {
+    const { body, id } = call
     const { users, devices, topic, all = false, perSecond = 0, event = '', payload } = body
     if (perSecond > 0 && !all)
       throw new Problem('malformed', 'perSecond goes with all; everybody else gets it at once')
@@ -67,6 +69,7 @@ const push = operation<PushBody>({
         : devices !== undefined
           ? { devices }
           : { topic: groupOf(topic ?? '') }
+    if ('users' in target) await keepToFirst(call, users ?? [], target.users)
     return shown(await api.sessions.push(target, content))
   },
 })

@@ -122,3 +122,31 @@ test('a name that nobody had is looked up again only if the call has failed', as
   await make('shop:cat')
   expect([await repeat(), await suspend()]).toEqual([{ changed: false }, { changed: true }])
 })
+
+test('tags are set once', async () => {
+  const { call, first, ann } = await shop()
+  const { topic } = await call('POST /v1/groups', { owner: ann })
+  const body = { tags: ['old', 'alias:lunch'], public: { fn: 'both' } }
+  const { repeat } = await first(`PATCH /v1/groups/${topic}`, body)
+  await call(`PATCH /v1/groups/${topic}`, { tags: ['new'] })
+  expect(await repeat()).toEqual({ changed: true })
+  expect(await call(`GET /v1/groups/${topic}`)).toMatchObject({ ...body, tags: ['new'] })
+})
+
+test.for([
+  ['POST /v1/groups', { owner: 'shop:ben', members: ['shop:ann'] }],
+  ['POST /v1/groups', { owner: 'shop:ann' }],
+  ['POST /v1/push', { users: ['shop:ann'], payload: 1 }],
+  ['DELETE /v1/topics/shop:ann/messages/1?as=shop:ben', {}],
+  ['DELETE /v1/topics/shop:ben/messages/1?as=shop:ann', {}],
+] as const)('a repetition is refused if a name has passed on: %s %j', async ([line, body]) => {
+  const { world, call, make, first, ben } = await shop()
+  const write = (from: string) => call(`POST /v1/topics/${ben}/messages`, { from, content: 'hi' })
+  await write('shop:ann')
+  const { repeat } = await first(line, body)
+  await repeat()
+  await call('DELETE /v1/users/shop:ann')
+  await pass(world, 1_000)
+  await write(await make('shop:ann'))
+  await expect(repeat()).rejects.toMatchObject({ error: 'user-not-found' })
+})

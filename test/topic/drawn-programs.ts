@@ -40,19 +40,22 @@ export class Apis {
       mint,
       clock,
       tokens,
+      sessions: { push: async () => ({ sessions: 0, silentNodes: 0 }) },
       tokenLifetimeS: 1,
       minLoginLength: 4,
       minPasswordLength: 8,
       hash: async () => 'hash',
     } as never as Api
+    const [path = '', search] = line.split('?')
+    const query = Object.fromEntries(new URLSearchParams(search))
     const [one, params] = operations.flatMap((it) => {
       const pattern = `^${it.method} ${it.path.replaceAll(/\{(\w+)\}/g, '(?<$1>[^/]+)')}$`
-      const found = new RegExp(pattern).exec(line)
+      const found = new RegExp(pattern).exec(path)
       return found === null ? [] : [[it, found.groups] as const]
     })[0]!
     const text = JSON.stringify(body)
     const headers = { 'idempotency-key': idempotencyKey }
-    const sent = { url: line, headers, params: params ?? {}, query: {}, body, text }
+    const sent = { url: line, headers, params: params ?? {}, query, body, text }
     const call = { app, ...sent, repeated() {}, confirm() {} }
     return new CallRunner(api, silentLogger).carryOut(one, call as never)
   }
