@@ -5,7 +5,7 @@ import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { defaultSessionOptions } from '../../src/session/session-options.ts'
 import type { SessionOptions } from '../../src/session/session-options.ts'
-import { SignUpPolicy } from '../../src/session/sign-up.ts'
+import { invitationHash, SignUpPolicy } from '../../src/session/sign-up.ts'
 import { acc } from '../../src/session/verbs/acc.ts'
 import { realClock } from '../../src/node/system.ts'
 import { anna, ben, carl, dora, World } from '../chat/world.ts'
@@ -110,6 +110,29 @@ describe('an invitation', () => {
     expect((await client.ask(basic('ann', cred))).code).toBe(409)
     expect((await client.ask(basic('ben', cred))).code).toBe(201)
     await edge.edge.close()
+  })
+
+  test('is not used while the password is hashed, and then only if it has room', async () => {
+    const w = new World()
+    const [hash, expiresAt] = [invitationHash('code'), w.now + 60_000]
+    const invitation = { hash, uses: 1, createdAt: w.now, expiresAt, note: '', usedBy: [] }
+    w.ask('inv:all', { kind: 'invitation-create', invitation })
+    const signUp = (login: string, uid: string, hashing: () => Promise<string>) => {
+      const { session } = nodeOf(w)
+      const { topics, options } = session.deps
+      const policy = new SignUpPolicy({ ...options, signUp: 'invitation' }, topics)
+      const own = { signUp: policy, mint: { user: () => uid }, passwords: { hash: hashing } }
+      Object.assign(session.deps, own)
+      const body = basic(login, [{ meth: 'invite', val: 'code' }])['acc']
+      return acc.run(session as never, body as never, {} as never, '')
+    }
+    // For the one who is faster it is as if the node of the other had died.
+    const slow = signUp('anna', anna, async () => {
+      expect(await signUp('benny', ben, async () => 'hash')).toBeUndefined()
+      return 'hash'
+    })
+    expect(await slow).toMatchObject({ params: { what: 'invite' } })
+    expect(w.ask('inv:all', { kind: 'invitation-list' })).toMatchObject([{ usedBy: [ben] }])
   })
 
   test('that is wrong or used up tells nobody who has an account, but may be repeated', async () => {

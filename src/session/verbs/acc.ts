@@ -1,4 +1,3 @@
-import type { EntityResponse } from '../../chat/ask.ts'
 import type { AuthLevel } from '../../chat/command.ts'
 import type { Proved } from '../../chat/proved-addresses.ts'
 import type { NewAccount } from '../../chat/fact.ts'
@@ -198,19 +197,24 @@ async function make(
   password: string,
   until: number,
 ): Promise<MadeAccount | Refusal> {
-  const { deps } = session
+  const { deps, address } = session
   const before = await madeBefore(session, account, password, until)
   if (before !== null && isRefusal(before)) return before
   // Only now: an invitation that is used up has let anybody come this far who knows a login name that was made with it.
   const held = await deps.codes?.refuseTaken(account.addresses ?? [], (before ?? account).uid)
   if (held) return held
   if (before !== null) return before
-  const giveBack = await deps.signUp.take(request, account.uid, until, deps)
+  const { uid, login } = account
+  // Hashing is expensive and many names are taken, so it comes behind the look. It takes long, so it comes before the invitation.
+  const secret = login === undefined ? '' : await passwordToStore(deps, password, address, until)
+  if (secret === undefined) return refusal('queue-full') // nothing was changed yet
+  const giveBack = await deps.signUp.take(request, uid, until, deps)
   if (typeof giveBack === 'object') return giveBack
+  const claim = { kind: 'login-create', account, secret, key: uid } as const
   const answer =
-    account.login === undefined
-      ? await deps.topics.order(account.uid, { kind: 'account-create', account }, until)
-      : await claimLogin(session, account, account.login, password, until)
+    login === undefined
+      ? await deps.topics.order(uid, { kind: 'account-create', account }, until)
+      : await deps.topics.order(loginKey(login), claim, until)
   // Where nobody knows whether there is an account now, the invitation stays used.
   if (answer !== 'ok' && !mayBeDone(answer)) giveBack()
   if (answer instanceof Unanswered) return refusal(answer.why)
@@ -263,20 +267,6 @@ async function isFreed({ deps }: Session, holder: UserId, until: number): Promis
   const required = deps.codes?.required ?? []
   if (required.length === 0) return false
   return (await deps.topics.order(holder, { kind: 'expire', required }, until)) === true
-}
-
-/** Hashing is expensive and many names are taken, so look first ({@link madeBefore}). This decides. */
-async function claimLogin(
-  { deps, address }: Session,
-  account: NewAccount,
-  login: string,
-  password: string,
-  until: number,
-): Promise<EntityResponse | Unanswered> {
-  const secret = await passwordToStore(deps, password, address, until)
-  if (secret === undefined) return new Unanswered('queue-full') // nothing was changed yet
-  const create = { kind: 'login-create', account, secret, key: account.uid } as const
-  return deps.topics.order(loginKey(login), create, until)
 }
 
 /** Logs the new user in. The account appears a moment after its name was claimed. */
