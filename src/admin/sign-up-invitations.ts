@@ -32,7 +32,10 @@ export interface KnownInvitation {
   readonly usedBy: readonly string[]
 }
 
-export type RevokedInvitation = Pick<KnownInvitation, 'id' | 'usedBy'>
+export interface RevokedInvitation extends Pick<KnownInvitation, 'id' | 'usedBy'> {
+  /** An earlier attempt has ended it, and `usedBy` is of a moment before. The audit log has all. */
+  readonly mayBeMore?: true
+}
 
 const minValidMs = 60_000
 const maxValidMs = 366 * 24 * 3_600_000
@@ -95,7 +98,9 @@ export class SignUpInvitations {
     const revoked = await this.#order({ kind: 'invitation-revoke', hash, admin })
     if (!revoked.ok) return revoked
     // Somebody may have signed up since the list was made.
-    const [last = found] = Array.isArray(revoked.value) ? (revoked.value as Invitation[]) : []
+    const [last] = Array.isArray(revoked.value) ? (revoked.value as Invitation[]) : []
+    if (last === undefined)
+      return { ok: true, value: { id, usedBy: found.usedBy, mayBeMore: true } }
     return { ok: true, value: { id, usedBy: last.usedBy } }
   }
 

@@ -112,6 +112,24 @@ test('an invitation that is revoked by its code tells who came by it, although a
   expect(await run('invite', 'revoke', `${code}@invite`)).toMatchObject({ id, usedBy: [anna] })
 })
 
+test.for([
+  ['', undefined],
+  ['invitation-revoke', true],
+] as const)(
+  'invite revoke says if its list may lack somebody: %j is lost',
+  async ([kind, more]) => {
+    const { id } = await run('invite', 'new')
+    loses = kind
+    expect((await run('invite', 'revoke', id)).mayBeMore).toBe(more)
+  },
+)
+
+test('a node says so, too, if the invitation has ended behind its look at the list', async () => {
+  const { id } = await run('invite', 'new')
+  const both = await Promise.all([1, 2].map(() => people.invitations.revoke(id, 'operator')))
+  expect(both.map((it) => it.ok && it.value.mayBeMore)).toEqual([undefined, true])
+})
+
 test('a node that has not heard of a token is no proof that it is revoked', async () => {
   const { id } = await make('token')
   const [knows] = findCluster(where())

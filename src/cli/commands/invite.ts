@@ -94,10 +94,16 @@ async function revokeInvitation(
 ): Promise<Partial<RevokedInvitation>> {
   const change = new ClusterChange(findCluster(where), silent)
   const open = invitationNamed(await change.ask((admin) => admin.invitations()), said)
-  const seen = open === undefined ? undefined : { id: open.id, usedBy: open.usedBy }
+  const seen = open && ({ id: open.id, usedBy: open.usedBy, mayBeMore: true } as const)
   return change.ask((admin) =>
     unlessEnded(admin.people('DELETE', ['invitations', said]), 'no-such-invitation', seen),
   )
+}
+
+function endedText(id: string, { usedBy = [], mayBeMore }: Partial<RevokedInvitation>): string {
+  const came = usedBy.length === 0 ? '' : `. These came by it, and stay: ${usedBy.join(' ')}`
+  const more = '\nSomebody may have come by it at the last moment; flotilla admin audit names all'
+  return `nobody signs up with ${id} any more${came}${mayBeMore ? more : ''}`
 }
 
 export const inviteCommand: CommandModule = {
@@ -112,8 +118,7 @@ export const inviteCommand: CommandModule = {
           describe: 'end an invitation, named by id or code; accounts that were made with it stay',
           list: 'invite list',
           revoke: revokeInvitation,
-          ended: (id, { usedBy = [] }) =>
-            `nobody signs up with ${id} any more${usedBy.length === 0 ? '' : `. These came by it, and stay: ${usedBy.join(' ')}`}`,
+          ended: endedText,
         }),
       )
       .demandCommand(1, 'Say what to do: new, list or revoke.'),
