@@ -117,13 +117,13 @@ const routes: readonly Route[] = [
   [
     'DELETE',
     '/v1/topics/:topic',
-    (to, { params, by }) => to.deleteTopic(params['topic'] ?? '', by),
+    (to, it) => to.deleteTopic(it.params['topic'] ?? '', it.by, whole(it.query['created'], 0)),
   ],
   [
     'POST',
     '/v1/topics/:topic/owner',
-    (to, { params, body, by }) =>
-      to.giveTopic(params['topic'] ?? '', (body as { who: string }).who, by),
+    (to, { params, body, orderer }) =>
+      to.giveTopic(params['topic'] ?? '', (body as { who: string }).who, orderer),
     { who: text(256) },
   ],
   [

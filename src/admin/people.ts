@@ -3,6 +3,7 @@ import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import { auditName } from '../chat/audit.ts'
 import type { AuditEntry } from '../chat/audit.ts'
 import type { AuthLevel, UserCard } from '../chat/command.ts'
+import { isProducerId } from '../chat/producers.ts'
 import { seenScheduled } from '../chat/scheduled.ts'
 import type { SeenScheduled } from '../chat/scheduled.ts'
 import { newUserDefaults } from '../chat/rights.ts'
@@ -237,17 +238,20 @@ export class People {
     return this.#toTopic(name, { kind: 'topic' }) as Promise<AdminAnswer<TopicFacts>>
   }
 
-  deleteTopic(name: string, by: string): Promise<AdminAnswer<unknown>> {
-    return this.#toTopic(name, { kind: 'close-topic', admin: by, evenUnreadable: true })
+  /** `created`: only if it has begun at this time. 0: whenever. */
+  deleteTopic(name: string, admin: string, created = 0): Promise<AdminAnswer<unknown>> {
+    return this.#toTopic(name, { kind: 'close-topic', admin, created, evenUnreadable: true })
   }
 
   /** Makes a member the owner of a group, whoever owns it now. */
-  async giveTopic(name: string, who: string, by: string): Promise<AdminAnswer<Changed>> {
+  async giveTopic(name: string, who: string, by: Orderer): Promise<AdminAnswer<Changed>> {
     const found = await this.#find(who)
     if (!found.ok) return found
     const topic = await this.topic(name)
     if (!topic.ok) return topic
-    const request = { kind: 'give-topic', to: found.value, admin: by } as const
+    const { admin, key = '' } = by
+    const once = isProducerId(key, this.#deps.clock.now()) ? { key } : {} // topics remember no other keys
+    const request = { kind: 'give-topic', to: found.value, admin, ...once } as const
     const answer = await orderFrom(this.#deps.topics, topic.value.topic, request)
     if (!answer.ok) return answer
     if (typeof answer.value !== 'boolean') return refusalOf('no-member', who)
@@ -340,7 +344,9 @@ export class People {
 
   async #toUser(who: string, request: EntityRequest): Promise<AdminAnswer<EntityResponse>> {
     const found = await this.#find(who)
-    return found.ok ? this.#order(found.value, request, who) : found
+    if (!found.ok) return found
+    const answer = await orderFrom(this.#deps.topics, found.value, request)
+    return answer.ok && answer.value === null ? refusalOf('no-such-user', who) : answer
   }
 
   async #find(who: string): Promise<AdminAnswer<UserId>> {
@@ -355,15 +361,6 @@ export class People {
     const answer = await orderFrom(this.#deps.topics, topic, request)
     const isMissing = answer.ok && (answer.value === null || answer.value === false)
     return isMissing ? refusalOf('no-such-topic', name) : answer
-  }
-
-  async #order(
-    uid: UserId,
-    request: EntityRequest,
-    who: string,
-  ): Promise<AdminAnswer<EntityResponse>> {
-    const answer = await orderFrom(this.#deps.topics, uid, request)
-    return answer.ok && answer.value === null ? refusalOf('no-such-user', who) : answer
   }
 
   async #holder(who: string): Promise<UserId | Unanswered | null> {

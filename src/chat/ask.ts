@@ -141,7 +141,8 @@ export type EntityRequest =
       readonly admin: string
     }
   | EraseTraces
-  | ({ readonly kind: 'close-topic'; readonly admin: string } & Forcible)
+  /** `created`, if not 0: a topic that has begun at another time stays. Owners up to 0.3.30 ignore it. */
+  | ({ readonly kind: 'close-topic'; readonly admin: string; readonly created?: number } & Forcible)
   /** Group: an administrator makes a member its owner. Owners up to 0.3.29 ignore the key. → boolean | 'no-member' */
   | ({ readonly kind: 'give-topic'; readonly to: UserId; readonly admin: string } & Keyed)
   /** Audit log: adds an entry. → true */

@@ -39,6 +39,7 @@ type TopicOrder = Extract<EntityRequest, { kind: 'erase' | 'close-topic' | 'give
 export function moderate(s: TopicState, order: TopicOrder | EraseTraces, env: Env): EntityResult {
   if (!s.live) return respond(false)
   if (order.kind === 'close-topic') {
+    if (order.created && order.created !== s.description.created) return respond(false)
     const d = draft()
     closeTopic({ s, actor: nobody, env, d })
     const note = audited(env, order.admin, 'delete topic', s.name)

@@ -7,6 +7,7 @@ import { People } from '../../src/admin/people.ts'
 import type { PeopleDeps } from '../../src/admin/people.ts'
 import type { EntityRequest } from '../../src/chat/ask.ts'
 import type { Invitation } from '../../src/chat/invitations.ts'
+import { newUserDefaults } from '../../src/chat/rights.ts'
 import { AdminRefused } from '../../src/cli/cluster/admin-client.ts'
 import { findCluster } from '../../src/cli/cluster/find-cluster.ts'
 import { revokeToken } from '../../src/cli/commands/token.ts'
@@ -15,9 +16,9 @@ import { Unanswered } from '../../src/edge/topics.ts'
 import type { MetaCommand } from '../../src/meta/command.ts'
 import { fakeFacts } from '../admin/fake-facts.ts'
 import { administrationOf, FakeMeta } from '../admin/fake-meta.ts'
-import { anna } from '../chat/world.ts'
+import { anna, ben, carl, chat, pub, team } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
-import { annasWorld } from '../session/login-scene.ts'
+import { annasWorld, passwordIn } from '../session/login-scene.ts'
 
 // From the command through the admin address to the rules.
 
@@ -30,10 +31,13 @@ let node: AdminHttp
 let out: string
 /** The next request of this kind is carried out, and its answer is lost. */
 let loses: string
+/** What others do before the request is repeated. */
+let meanwhile: () => void
 
 function isLost(kind: string): boolean {
   if (kind !== loses) return false
   loses = ''
+  meanwhile()
   return true
 }
 
@@ -61,9 +65,11 @@ beforeEach(async () => {
   w = await annasWorld()
   meta = new FakeMeta()
   loses = ''
+  meanwhile = () => {}
   people = new People({
     topics: { order },
     clock: { now: () => w.now },
+    hash: async (password: string) => password,
     deliveries: {},
   } as unknown as PeopleDeps)
   administration = administrationOf(meta, secret, { meta: { state: () => meta.state(), submit } })
@@ -139,4 +145,57 @@ test('a node that has not heard of a token is no proof that it is revoked', asyn
   })
   const revoked = revokeToken([{ name: null, admin: behind }, knows!], id)
   await expect(revoked).rejects.toMatchObject({ exit: 'refused' })
+})
+
+function passNameToCarl(): void {
+  w.ask(anna, { kind: 'close', admin: 'another' })
+  const fields = { uid: carl, login: 'anna', at: w.now, tags: [] }
+  const account = { ...fields, level: 'auth', defacs: { auth: 0, anon: 0 } } as const
+  w.ask('nam:basic:anna', { kind: 'login-create', account, secret: 'his own', key: carl })
+}
+
+test('a repeated reset of a password spares the next user of the name', async () => {
+  loses = 'login-change'
+  meanwhile = passNameToCarl
+  await expect(run('users', 'reset-password', 'anna')).rejects.toMatchObject({ exit: 'refused' })
+  expect(passwordIn(w, 'anna')).toBe('his own')
+})
+
+test('a repeated app new makes no key for the next user of the name', async () => {
+  loses = 'app-key-create'
+  meanwhile = passNameToCarl
+  expect(await run('app', 'new', '--as', 'anna')).toMatchObject({ as: anna })
+})
+
+test('a repeated topic give does not undo a later one', async () => {
+  w.account(ben)
+  w.run(ben, team, { kind: 'sub', create: 'grp' })
+  w.run(anna, team, { kind: 'sub' })
+  vi.spyOn(Date, 'now').mockReturnValue(w.now)
+  loses = 'give-topic'
+  meanwhile = () => w.ask(team, { kind: 'give-topic', to: ben, admin: 'another' })
+  expect(await run('topic', 'give', team, 'anna')).toMatchObject({ changed: true })
+  expect(await run('topic', 'show', team)).toMatchObject({ owner: ben })
+})
+
+function beginChat(): void {
+  w.now++
+  w.run(anna, chat, { kind: 'sub' })
+  w.run(anna, chat, pub('hello'))
+}
+
+test('a repeated topic delete spares the chat that the two have begun since', async () => {
+  w.account(ben, { defacs: newUserDefaults })
+  beginChat()
+  loses = 'close-topic'
+  meanwhile = beginChat
+  expect(await run('topic', 'delete', chat, '--yes')).toEqual({ deleted: chat })
+  expect(await run('topic', 'show', chat)).toMatchObject({ created: w.now })
+})
+
+test('remove-message succeeds if the message is gone already', async () => {
+  w.account(ben, { defacs: newUserDefaults })
+  beginChat()
+  loses = 'erase'
+  expect(await run('topic', 'remove-message', chat, '1')).toMatchObject({ removed: 1 })
 })

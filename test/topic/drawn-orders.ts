@@ -133,7 +133,7 @@ class Orders implements Story {
       remove(`delete ${where}`, ({ people }) => people.deleteTopic(topic, admin), back),
       order(`give it to ${who}`, ({ people }) => {
         this.#restricted.delete(group) // an owner has all rights
-        return people.giveTopic(group, uid, admin)
+        return people.giveTopic(group, uid, { admin })
       }),
       order(`remove all of ${who} in ${where}`, (by) => by.removeAllOf(topic, uid)),
     ]

@@ -83,8 +83,8 @@ export const otherToken =
 
 /** A change waits for the meta leader, and perhaps for another node in between, ms. */
 const changeTimeoutMs = 9_000
-/** A node answers `setState` with these words. All else that it sends is JSON or bytes. */
-const plainAnswers = ['active', 'draining']
+/** A node answers with these words to `setState`, and if messages were deleted already. All else that it sends is JSON or bytes. */
+const plainAnswers = ['active', 'draining', 'gone']
 
 /**
  * Sends requests to the admin address of one node. Rejects if the node does not answer in time, or

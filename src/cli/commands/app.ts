@@ -5,7 +5,7 @@ import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { printJson, printList, printNeeded, say } from '../output.ts'
 import { revokeCommand, unlessEnded } from './revoke.ts'
-import { askPeople, jsonOption } from './people-call.ts'
+import { askPeople, jsonOption, lastingName } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { wholeNumber } from '../whole-number.ts'
 
@@ -48,7 +48,7 @@ const newCommand: CommandModule<object, NewArguments> = {
       .option('json', jsonOption) as never,
   handler: async ({ note, scope, as, rate, json, ...where }) => {
     const scopes = scope ?? (as === '' ? appScopes : ['send', 'read', 'groups'])
-    const body = { note, scopes, as, perSecond: rate }
+    const body = { note, scopes, as: as && (await lastingName(where, as)), perSecond: rate }
     const made = await askPeople(where, (admin) => admin.people<NewApp>('POST', ['apps'], { body }))
     if (json) return printJson(made)
     say(`It may ${made.scopes.join(', ')}; flotilla app revoke ${made.id} ends it.`)

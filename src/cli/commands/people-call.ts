@@ -1,3 +1,4 @@
+import type { AccountFacts } from '../../chat/admin-views.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
 import { ClusterChange } from '../cluster/change-cluster.ts'
@@ -29,4 +30,9 @@ export function lookAt<T>(
       throw error
     }),
   )
+}
+
+/** Whom a change is to name. By the time it is repeated, a name may be nobody's, or somebody else's. */
+export async function lastingName(where: Whereabouts, who: string): Promise<string> {
+  return (await lookAt<AccountFacts>(where, ['users', who]))?.uid ?? who
 }

@@ -1,6 +1,8 @@
+import { randomInt } from 'node:crypto'
 import type { Argv, CommandModule } from 'yargs'
 import type { Changed, MessagesPage } from '../../admin/people.ts'
-import type { AccountFacts, FoundGroup } from '../../chat/admin-views.ts'
+import type { AccountFacts, FoundGroup, TopicFacts } from '../../chat/admin-views.ts'
+import { makeProducerId } from '../../ids/producer-id.ts'
 import { parseTopicName, shownOwner } from '../../ids/topic-name.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
@@ -8,7 +10,7 @@ import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { harmlessJson } from '../harmless.ts'
 import { print, printJson, printList, printTable, say } from '../output.ts'
-import { askPeople, jsonOption, lookAt } from './people-call.ts'
+import { askPeople, jsonOption, lastingName, lookAt } from './people-call.ts'
 import { removeTraces, removeWritten } from './remove-written.ts'
 import { day, findAll } from './users.ts'
 import type { PeopleArguments } from './people-call.ts'
@@ -152,10 +154,12 @@ const deleteCommand: CommandModule<object, OneTopic & { yes?: boolean }> = {
     if (yes !== true) {
       throw new CommandFailed('usage', `this cannot be undone. If you mean ${name}, add --yes`)
     }
-    await lookAt(where, ['topics', name])
+    const seen = await lookAt<TopicFacts>(where, ['topics', name])
+    // Two users may begin their chat anew before a repetition comes.
+    const query = seen === null ? {} : { created: String(seen.created) }
     await askPeople(where, async (admin) => {
       try {
-        await admin.people('DELETE', ['topics', name])
+        await admin.people('DELETE', ['topics', name], { query })
       } catch (error) {
         // It was there a moment ago: an earlier attempt has deleted it, and its answer was lost.
         if (!(error instanceof AdminRefused && error.code === 'no-such-topic')) throw error
@@ -176,8 +180,10 @@ const giveCommand: CommandModule<object, OneTopic & { user: string }> = {
       describe: 'id, login name or tag of a member',
     }) as never,
   handler: async ({ name, user, json, ...where }) => {
+    const body = { who: await lastingName(where, user) }
+    const key = makeProducerId(Date.now(), randomInt(2 ** 22))
     const { changed } = await askPeople(where, (admin) =>
-      admin.people<Changed>('POST', ['topics', name, 'owner'], { body: { who: user } }),
+      admin.people<Changed>('POST', ['topics', name, 'owner'], { body, key }),
     )
     if (json) printJson({ topic: name, owner: user, changed })
     else say(changed ? `${name} belongs to ${user}` : `${name} belonged to ${user} already`)

@@ -15,7 +15,7 @@ import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { eraseCommand } from './erase-user.ts'
-import { askPeople, jsonOption, lookAt } from './people-call.ts'
+import { askPeople, jsonOption, lastingName, lookAt } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { TopicsUnreadable, visitWrittenIn, writtenBy } from './written-in.ts'
 import { printJson, printList, printNeeded, ProgressLine, say } from '../output.ts'
@@ -90,8 +90,7 @@ export function userCommand(
         throw new CommandFailed('usage', `this cannot be undone. If you mean ${who}, add --yes`)
       }
       const { method, path, body } = action
-      // A deleted user has no login name any more by which a repetition could find them.
-      const uid = (await lookAt<AccountFacts>(where, ['users', who]))?.uid ?? who
+      const uid = await lastingName(where, who)
       const key = randomUUID()
       const { changed } = await askPeople(where, (admin) =>
         admin.people<Changed>(method, ['users', uid, ...path], { body, key }),
@@ -172,9 +171,7 @@ const passwordCommand: CommandModule<object, PeopleArguments & { who: string; lo
       .option('login', { type: 'string', requiresArg: true, describe: 'another login name, too' })
       .option('json', jsonOption) as never,
   handler: async ({ who, login, json, ...where }) => {
-    // After a change of name a repetition would not find the user by the old one.
-    const user =
-      login === undefined ? who : ((await lookAt<AccountFacts>(where, ['users', who]))?.uid ?? who)
+    const user = await lastingName(where, who)
     const query = login === undefined ? {} : { login }
     const made = await askPeople(where, (admin) =>
       admin.people<NewPassword>('POST', ['users', user, 'password'], { query }),
