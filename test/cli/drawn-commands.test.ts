@@ -1,0 +1,59 @@
+import { expect, test, vi } from 'vitest'
+import type { AdminCall } from '../../src/admin/admin-call.ts'
+import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
+import { commandLine } from '../../src/cli/command-line.ts'
+import { adminCommand } from '../../src/cli/commands/admin.ts'
+import { appCommand } from '../../src/cli/commands/app.ts'
+import { inviteCommand } from '../../src/cli/commands/invite.ts'
+import { topicCommand } from '../../src/cli/commands/topic.ts'
+import { usersCommand } from '../../src/cli/commands/users.ts'
+import { playDrawn } from '../topic/drawn-links.ts'
+import type { Tell } from '../topic/drawn-links.ts'
+import { DrawnCommands } from './drawn-commands.ts'
+
+// The commands are the real ones. Their network, their time and their output are those of the story.
+
+let story: DrawnCommands
+let printed: unknown
+
+vi.mock('../../src/admin/admin-call.ts', async (original) => ({
+  ...(await original<object>()),
+  adminCall: (address: string, call: AdminCall) => story.call(address, call),
+}))
+vi.mock('../../src/cli/cluster/find-cluster.ts', async (original) => ({
+  ...(await original<object>()),
+  findCluster: () => ['1', '2', '3'].map((name) => ({ name, admin: new AdminClient(name) })),
+}))
+vi.mock('../../src/cli/output.ts', async (original) => ({
+  ...(await original<object>()),
+  printJson: (value: unknown) => (printed = value),
+}))
+vi.mock('node:timers/promises', () => ({ setTimeout: (ms: number) => story.pause(ms) }))
+
+async function run(words: string[]): Promise<unknown> {
+  const all = [adminCommand, appCommand, inviteCommand, topicCommand, usersCommand]
+  await commandLine([...words, '--json'], all).parseAsync()
+  return printed
+}
+
+const commands: Tell = ({ world, clients }, dice) => {
+  for (const client of clients) client.gone()
+  vi.stubGlobal('performance', { now: () => world.time.monotonic() })
+  vi.setSystemTime(world.time.now())
+  story = new DrawnCommands(world, dice, run)
+  return story.prepare()
+}
+
+/** As in test/topic/drawn.test.ts. */
+const [first = 2, last = 2] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
+
+test(
+  'a command that repeats its request acts once, on one object, and says what the audit log says',
+  { timeout: 600_000 },
+  async () => {
+    for (let seed = first; seed <= last; seed++) {
+      const faults = { isSkewed: seed % 2 === 0, isMortal: seed % 4 >= 2 }
+      expect(await playDrawn(commands, seed, faults), `seed ${seed}`).toEqual([])
+    }
+  },
+)
