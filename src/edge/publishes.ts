@@ -12,6 +12,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import type { Clock, Counter, Metrics } from '../ports.ts'
+import { withTerm } from '../wire/publish-fields.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { Publish } from '../wire/topic-messages.ts'
 import { addressee, payerOf, principalOf } from './addressee.ts'
@@ -274,7 +275,6 @@ export class Publishes {
     n: number,
     numbers: Numbers | null,
   ): Publish {
-    const principal = principalOf(from)
     return [
       topicKinds.publish,
       call,
@@ -290,7 +290,7 @@ export class Publishes {
       command.noecho,
       numbers?.isFirst(n) ?? null,
       command.files ?? null,
-      [principal[0], principal[1], this.#calls.termOf(partition)],
+      withTerm(principalOf(from), this.#calls.termOf(partition)),
       command.requestHash ?? null,
       command.idempotencyKey ?? null,
       command.writtenAt ?? null,

@@ -3,7 +3,7 @@ import type { SessionId } from '../chat/command.ts'
 import type { Revocation } from '../chat/outcome.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { Post, PrincipalTuple } from '../wire/topic-messages.ts'
+import type { Post, PrincipalTuple, PrincipalWithTerm } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 
 export interface RevocationsDeps {
@@ -29,7 +29,7 @@ export class Revocations {
   refuses(
     uid: UserId,
     sid: SessionId,
-    principal: readonly [...PrincipalTuple, ...unknown[]] | undefined,
+    principal: PrincipalTuple | PrincipalWithTerm | undefined,
   ): boolean {
     if (principal === undefined) return false
     const isRevoked = this.#deps.isRevoked(principal[0] ?? uid, principal[1], sid)

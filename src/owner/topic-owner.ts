@@ -20,7 +20,8 @@ import type {
   Request,
   OwnerMessage,
 } from '../wire/topic-messages.ts'
-import { pubCommandOf, topicKinds } from '../wire/topic-messages.ts'
+import { pubCommandOf, pubTermOf } from '../wire/publish-fields.ts'
+import { topicKinds } from '../wire/topic-messages.ts'
 import { publishesOf } from '../wire/publish-runs.ts'
 import { outcomeMessage } from './outcome-message.ts'
 import { Talk } from './talk.ts'
@@ -218,7 +219,7 @@ export class TopicOwner implements PartitionListener {
 
   #publish(from: NodeIndex, m: Publish): void {
     const [, call, topic, uid, level, sid] = m
-    const partition = this.#ownerIn(m[14]?.[2], topic, from, call, true)
+    const partition = this.#ownerIn(pubTermOf(m), topic, from, call, true)
     if (partition === null) return
     if (this.#revocations.refuses(uid, sid, m[14])) return this.#deny(from, call, partition)
     const actor: Actor = { uid, level, sid, node: from, asChan: false, attached: true }
@@ -229,7 +230,7 @@ export class TopicOwner implements PartitionListener {
     const [, , topic, uid, level, sid] = m
     const partition = this.#partitions.get(partitionOf(topic, this.#count))
     const isTaken = partition?.isOwner === true && this.#deps.mayGrow(partition.id)
-    if (!isTaken || isPast(m[14]?.[2], partition) || this.#revocations.refuses(uid, sid, m[14])) {
+    if (!isTaken || isPast(pubTermOf(m), partition) || this.#revocations.refuses(uid, sid, m[14])) {
       for (const publish of publishesOf(m)) this.#publish(from, publish) // each gets its refusal
       return
     }

@@ -1,6 +1,7 @@
 import type { PubCommand } from '../chat/command.ts'
 import type { PeerMessage } from './peer-frames.ts'
-import { pubCommandOf, topicKinds } from './topic-messages.ts'
+import { pubCommandOf, pubTermOf } from './publish-fields.ts'
+import { topicKinds } from './topic-messages.ts'
 import type { Accepted, AcceptedRun, Publish, PublishRun } from './topic-messages.ts'
 
 /*
@@ -42,7 +43,7 @@ export function follows(first: Publish | PublishRun, count: number, next: Publis
     next[12] === aloneBehind(first) &&
     next[14]?.[0] === first[14]?.[0] &&
     next[14]?.[1] === first[14]?.[1] &&
-    next[14]?.[2] === first[14]?.[2]
+    pubTermOf(next) === pubTermOf(first)
   )
 }
 

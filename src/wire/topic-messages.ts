@@ -1,6 +1,6 @@
 import type { AdminLists } from '../chat/admin-views.ts'
 import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
-import type { AuthLevel, Claims, Command, PubCommand, SessionId } from '../chat/command.ts'
+import type { AuthLevel, Claims, Command, SessionId } from '../chat/command.ts'
 import type { IdempotencyKey } from '../chat/sent-keys.ts'
 import type { TopicEvent, DataEvent } from '../chat/event.ts'
 import type { ReplyPart, OutboxMessage } from '../chat/outcome.ts'
@@ -62,6 +62,12 @@ export type ActorTuple = readonly [
 /** The login behind a request. `uid` null: that of the actor. */
 export type PrincipalTuple = readonly [uid: UserId | null, serial: number]
 
+/**
+ * The login behind a publish, and the term for which the attempt is meant, as in {@link Interest}. Nodes up to 0.3.29 name none.
+ * The term has no field of its own, because older nodes would read one more field of a run as the start of its second publish.
+ */
+export type PrincipalWithTerm = readonly [...PrincipalTuple, term?: Term]
+
 /** seq, from, ts, head, content, producer of a stored message. */
 export type PageMessage = readonly [
   seq: number,
@@ -116,8 +122,8 @@ export type Publish = readonly [
   alone: boolean | null,
   /** The files that the message lists; null if none. */
   files: readonly FileId[] | null,
-  /** As in {@link ActorTuple}, and the term as in Interest: a run has no field left for it. Up to 0.3.29 nodes ignore it. */
-  principal?: readonly [...PrincipalTuple, term?: Term],
+  /** Missing from nodes of version 0.1.0. */
+  principal?: PrincipalWithTerm,
   /** As in PubCommand; null: the client numbers, or gave no id. */
   requestHash?: number | null,
   /** As in PubCommand; null: it is no call of the API. */
@@ -129,24 +135,6 @@ export type Publish = readonly [
 /** Publishes that a link has joined: the fields of the first, then those in which each further one differs (publish-runs.ts). */
 export type PublishRun = readonly [45, ...Fields<Required<Publish>>, ...further: unknown[]]
 type Fields<Message> = Message extends readonly [unknown, ...infer Rest] ? Rest : never
-
-/** Of a run: that of its first publish. */
-export function pubCommandOf(m: Publish | PublishRun): PubCommand {
-  return {
-    kind: 'pub',
-    producer: m[6],
-    n: m[7],
-    hash: m[8],
-    head: m[9],
-    content: m[10],
-    noecho: m[11],
-    alone: m[12] ?? undefined,
-    files: m[13] ?? undefined, // missing from older nodes, as what follows
-    requestHash: m[15] ?? undefined,
-    idempotencyKey: m[16] ?? undefined,
-    writtenAt: m[17] ?? undefined,
-  }
-}
 
 /**
  * owner → edge: the answer to a request. If `parts` has a history part, a page with the same `call`

@@ -10,7 +10,8 @@ import {
   runLimits,
   runVersion,
 } from '../../src/wire/publish-runs.ts'
-import { pubCommandOf, topicKinds } from '../../src/wire/topic-messages.ts'
+import { pubCommandOf } from '../../src/wire/publish-fields.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { Publish, PublishRun } from '../../src/wire/topic-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { newReader, newWriter } from './framing.ts'
