@@ -17,23 +17,28 @@ export const maxCalls = 50_000
 /** Calls that are held back are tried again after this time, ms. Deadlines are checked no more often than that. */
 const sweepMs = 25
 
-/**
- * Takes an answer. Return `again` if it was none yet: the call is then sent once more, a little
- * later. `isLast`: it answers the latest attempt. `isDoubtful`: an earlier attempt may have been
- * carried out. `deadline`: monotonic ms.
- */
+/** `again`: it was no answer yet, and the call is sent once more, a little later. */
+export type AnswerVerdict = 'done' | 'more' | 'again'
+/** Takes an answer. `isLast`: it answers the latest attempt. `isDoubtful`: an earlier attempt may have been carried out. `deadline`: monotonic ms. */
 export type OnAnswer = (
   message: TopicMessage,
   isLast: boolean,
   isDoubtful: boolean,
   deadline: number,
-) => 'done' | 'more' | 'again'
+) => AnswerVerdict
 /**
  * Makes the message of one attempt. `call`: the number of the attempt. `isDoubtful`: an earlier
  * attempt may have been carried out.
  */
 export type MakeMessage = (call: number, isDoubtful: boolean) => TopicMessage
 export type OnFailure = (why: ErrorCode) => void
+
+/** Who makes a call, and hears what becomes of it. */
+export interface OwnerCaller {
+  readonly make: MakeMessage
+  readonly answered: OnAnswer
+  readonly failed: OnFailure
+}
 
 interface Call {
   /** The number of the latest attempt. */
@@ -43,10 +48,8 @@ interface Call {
   readonly lane: Lane
   /** Whose share of all calls is used. '': that of nobody. */
   readonly payer: string
-  readonly make: MakeMessage
+  readonly caller: OwnerCaller
   readonly repeat: Repeat
-  readonly answered: OnAnswer
-  readonly failed: OnFailure
   readonly deadline: number
   /** 0 while the call is held back. */
   sentTo: NodeIndex
@@ -150,7 +153,7 @@ export class Calls {
     return this.#lanes[partition]?.term ?? 0
   }
 
-  /** `make` is called for each attempt. `forMs`: the deadline. `payer`: the user who causes the call, if there is one. */
+  /** As `begin`, for a caller that is three functions. */
   call(
     partition: GroupId,
     make: MakeMessage,
@@ -160,10 +163,21 @@ export class Calls {
     repeat: Repeat = 'again',
     payer = '',
   ): void {
+    this.begin(partition, { make, answered, failed }, forMs, repeat, payer)
+  }
+
+  /** `forMs`: the deadline. `payer`: the user who causes the call, if there is one. */
+  begin(
+    partition: GroupId,
+    caller: OwnerCaller,
+    forMs: number,
+    repeat: Repeat,
+    payer: string,
+  ): void {
     const lane = this.#lanes[partition]
     if (lane === undefined || !this.#admits(lane, payer)) {
       this.#refusedFull.add()
-      return failed('queue-full')
+      return caller.failed('queue-full')
     }
     const deadline = this.#clock.monotonic() + forMs
     const call: Call = {
@@ -171,10 +185,8 @@ export class Calls {
       lane,
       payer,
       earlier: [],
-      make,
+      caller,
       repeat,
-      answered,
-      failed,
       deadline,
       sentTo: 0,
       everSent: false,
@@ -195,7 +207,7 @@ export class Calls {
   answer(id: number, message: TopicMessage): void {
     const call = this.#byId.get(id)
     if (call === undefined) return
-    const verdict = call.answered(message, id === call.id, call.isDoubtful, call.deadline)
+    const verdict = call.caller.answered(message, id === call.id, call.isDoubtful, call.deadline)
     if (verdict === 'done') this.#remove(call)
     else if (verdict === 'again') this.#holdBack(call)
   }
@@ -212,7 +224,7 @@ export class Calls {
     if (why === 'queue-full' || why === 'disk-full' || why === 'internal') {
       this.#remove(call)
       // This attempt changed nothing, but an earlier one may have been carried out.
-      return call.failed(why !== 'internal' && call.isDoubtful ? 'no-answer' : why)
+      return call.caller.failed(why !== 'internal' && call.isDoubtful ? 'no-answer' : why)
     }
     call.isRefused = true
     if (why === 'term-changed') this.#doubt(call)
@@ -292,7 +304,7 @@ export class Calls {
   #send(call: Call, owner: NodeIndex): void {
     if (call.sentTo !== 0) call.isDoubtful = true
     if (call.everSent) this.#renumber(call)
-    call.isRefused = !this.#post(owner, call.make(call.id, call.isDoubtful))
+    call.isRefused = !this.#post(owner, call.caller.make(call.id, call.isDoubtful))
     if (call.isRefused) return this.#holdBack(call)
     if (call.everSent) this.#resent.add()
     sometimes(call.everSent, 'topic: a call was sent again to another owner')
@@ -312,7 +324,7 @@ export class Calls {
     if (call.repeat !== 'once') return
     sometimes(true, 'topic: what may not be done twice was lost with its owner')
     this.#remove(call)
-    call.failed('no-answer')
+    call.caller.failed('no-answer')
   }
 
   #admits(lane: Lane, payer: string): boolean {
@@ -358,7 +370,7 @@ export class Calls {
         if (!call.isOpen) continue
         if (call.deadline <= now) {
           this.#remove(call)
-          call.failed(call.everSent ? 'no-answer' : 'no-owner')
+          call.caller.failed(call.everSent ? 'no-answer' : 'no-owner')
           continue
         }
         next = Math.min(next, call.deadline)

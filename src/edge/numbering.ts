@@ -4,8 +4,8 @@ import { producerIdAt, producerIdTime } from '../ids/producer-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Clock } from '../ports.ts'
-import { ProducerTurns } from './producer-turns.ts'
-import type { PublishWindow } from './publish-window.ts'
+import { PublishLine } from './publish-line.ts'
+import type { CountHeld } from './publish-line.ts'
 
 /** Topics of which the edge keeps a session's numbers. Above: it forgets those unused for longest. */
 const maxTopics = 4_096
@@ -39,13 +39,15 @@ interface Publisher {
  */
 export class Numbering {
   readonly #clock: Clock
+  readonly #count: CountHeld
   readonly #ended: (producer: EndedProducer) => void
   readonly #sessions = new Map<SessionId, Publisher>()
   /** Each new id gets a time of its own, so that no two sessions of this node share one. */
   #lastMs = 0
 
-  constructor(clock: Clock, ended: (producer: EndedProducer) => void) {
+  constructor(clock: Clock, count: CountHeld, ended: (producer: EndedProducer) => void) {
     this.#clock = clock
+    this.#count = count
     this.#ended = ended
   }
 
@@ -59,15 +61,15 @@ export class Numbering {
     let numbers = topics.get(topic)
     if (numbers === undefined) {
       if (topics.size >= maxTopics && !this.#forgetSome(publisher)) return undefined
-      topics.set(topic, (numbers = new Numbers(uid, publisher.producer, this.#clock)))
+      topics.set(topic, (numbers = new Numbers(uid, publisher.producer, this.#clock, this.#count)))
     }
     numbers.lastUse = ++publisher.uses
     return numbers
   }
 
-  /** The numbers that the session has, by topic. */
-  allOf(sid: SessionId): ReadonlyMap<TopicName, Numbers> | undefined {
-    return this.#sessions.get(sid)?.topics
+  /** Undefined if the session has no numbers in the topic. */
+  lineOf(sid: SessionId, topic: TopicName): PublishLine | undefined {
+    return this.#sessions.get(sid)?.topics.get(topic)?.line
   }
 
   /** The topic has retired `producer`. Returns the one under which these numbers go on. */
@@ -84,8 +86,7 @@ export class Numbering {
   }
 
   #end(topic: TopicName, numbers: Numbers): void {
-    numbers.turns.behind(() => {
-      numbers.window?.goOn(true)
+    numbers.line.behind(() => {
       numbers.whenAllAnswered(() =>
         this.#ended({ topic, uid: numbers.uid, producer: numbers.producer }),
       )
@@ -125,10 +126,8 @@ export class Numbers {
   producer: string
   /** Higher for the topic in which the session has published later. */
   lastUse = 0
-  /** Null unless the owner has had too much to do. */
-  window: PublishWindow | null = null
   /** Of all its publishes to the topic, also those that the client numbers. */
-  readonly turns: ProducerTurns
+  readonly line: PublishLine
   readonly #clock: Clock
   /** Those without an answer, ascending. Answers mostly come in this order. */
   readonly #open: number[] = []
@@ -139,21 +138,17 @@ export class Numbers {
   #hasStray = false
   #onAllAnswered: (() => void) | null = null
 
-  constructor(uid: UserId, producer: string, clock: Clock) {
+  constructor(uid: UserId, producer: string, clock: Clock, count: CountHeld) {
     this.uid = uid
     this.producer = producer
-    this.turns = new ProducerTurns(clock)
+    this.line = new PublishLine(clock, count)
     this.#clock = clock
   }
 
   /** True if no publish is under way that may still be stored. */
   get isSettled(): boolean {
-    if (this.#open.length > 0 || this.window?.isEmpty === false || !this.turns.isIdle) return false
+    if (this.#open.length > 0 || !this.line.isIdle) return false
     return this.#doubtful === null || this.#clock.monotonic() >= this.#doubtful.at + doubtMs
-  }
-
-  get underWay(): number {
-    return this.#open.length
   }
 
   begin(): number {

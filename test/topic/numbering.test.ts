@@ -5,11 +5,12 @@ import { makeProducerId, producerIdTime } from '../../src/ids/producer-id.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
+const ignore = (): void => {}
 const topic = (i: number): TopicName => `grp${i}` as TopicName
 const session = (sid: string) => ({ sid, uid: userIdFromHalves(1, 1) })
 
 test('a session counts per topic, and anew only when it is another session', () => {
-  const numbering = new Numbering(new VirtualTime(0), () => {})
+  const numbering = new Numbering(new VirtualTime(0), ignore, ignore)
   const first = numbering.of(session('a'), topic(1))!
   expect([first.begin(), first.begin()]).toEqual([1, 2])
   expect(numbering.of(session('a'), topic(1))!.begin()).toBe(3)
@@ -20,7 +21,7 @@ test('a session counts per topic, and anew only when it is another session', () 
 })
 
 test('the first is the lowest that is open', () => {
-  const numbers = new Numbering(new VirtualTime(0), () => {}).of(session('a'), topic(1))!
+  const numbers = new Numbering(new VirtualTime(0), ignore, ignore).of(session('a'), topic(1))!
   for (let i = 0; i < 4; i++) numbers.begin()
   const first = (): number[] => [1, 2, 3, 4].filter((n) => numbers.isFirst(n))
   expect(first()).toEqual([1])
@@ -34,7 +35,7 @@ test('the first is the lowest that is open', () => {
 
 test('P3: a session publishes to any number of topics, never under a number that it has used there', () => {
   const time = new VirtualTime(1_800_000_000_000)
-  const numbering = new Numbering(time, () => {})
+  const numbering = new Numbering(time, ignore, ignore)
   const sid = makeProducerId(time.now(), 77)
   const used = new Set<string>()
   const publish = (i: number): string => {
@@ -59,7 +60,7 @@ test('P3: a session publishes to any number of topics, never under a number that
 
 test('P3: numbers stay while a publish is open, or may be stored late', () => {
   const time = new VirtualTime(1_800_000_000_000)
-  const numbering = new Numbering(time, () => {})
+  const numbering = new Numbering(time, ignore, ignore)
   const sid = makeProducerId(time.now(), 77)
   const fill = (from: number): number => {
     let i = from
@@ -79,7 +80,7 @@ test('P3: numbers stay while a publish is open, or may be stored late', () => {
 
 test('a new producer is not the session that its node begins in the same millisecond', () => {
   const time = new VirtualTime(1_800_000_000_000)
-  const numbering = new Numbering(time, () => {})
+  const numbering = new Numbering(time, ignore, ignore)
   const firstOfNodeThree = (): string => makeProducerId(time.now(), 3 << 12)
   const sid = firstOfNodeThree()
   const numbers = numbering.of(session(sid), topic(1))!

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { maxHeldMs, maxUnusedWindowMs } from '../../src/edge/publish-window.ts'
+import { maxHeldMs } from '../../src/edge/publish-line.ts'
+import { maxUnusedWindowMs } from '../../src/edge/publish-window.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { limits } from '../../src/limits.ts'
@@ -238,6 +239,21 @@ describe('after the owner has refused one publish of a burst', () => {
     await world.settle()
     partition.elect(2)
     expect(await finish()).toBe('bcde')
+  })
+
+  test('requests behind them and a publish with a key keep their order when all are refused', async () => {
+    const { world, writer, burst, codes, post } = await refused()
+    const body = { hash: 1, head: null, content: '"k"', noecho: true }
+    const ids = burst('c', 'd', 'e')
+    ids.push(writer.send(group, { kind: 'pub', producer: 'own', n: 1, ...body }))
+    const commands = ['first', 'second'].map(
+      (fn) => ({ kind: 'set', desc: { public: { fn } } }) as const,
+    )
+    for (const command of commands) writer.send(group, command)
+    await world.settle(limits.requestDeadlineMs)
+    expect(codes(ids)).toEqual([504, 503, 503, 503])
+    const requests = post.mock.calls.map(([, , m]) => m).filter((m) => m[0] === topicKinds.request)
+    expect(requests.map((m) => m[4])).toEqual(commands)
   })
 
   test.for<[string, (writer: Client) => unknown, string, number]>([

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Command, PubCommand } from '../../src/chat/command.ts'
-import { maxHeldMs } from '../../src/edge/publish-window.ts'
+import { maxHeldMs } from '../../src/edge/publish-line.ts'
 import { makeProducerId } from '../../src/ids/producer-id.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
