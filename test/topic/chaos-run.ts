@@ -106,7 +106,8 @@ export class ChaosRun {
       await world.endFaults()
       for (const group of world.groups) world.rescue(group)
       for (const client of this.living) client.ease()
-      await world.time.run(1_000)
+      await world.time.run(990)
+      await this.#letLatestArrive()
       checkNobodyWaits(this)
     }
     await restartOften(this, dice)
@@ -115,6 +116,14 @@ export class ChaosRun {
     checkNoGhosts(this)
     checkNothingIsHeld(this)
     return this.truth.wrongs
+  }
+
+  /** Runs until nothing was stored for 10 ms. A scheduled message may be due at any moment. */
+  async #letLatestArrive(): Promise<void> {
+    const stored = () => this.topics.reduce((sum, it) => sum + this.truth.messages(it).size, 0)
+    const before = stored()
+    await this.world.time.run(10)
+    if (stored() > before) await this.#letLatestArrive()
   }
 
   readonly note = (line: string): void => {
