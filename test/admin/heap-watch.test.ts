@@ -1,5 +1,6 @@
+import { constants, PerformanceObserver } from 'node:perf_hooks'
 import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
+import { measureMemory, runInNewContext } from 'node:vm'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { watchHeap } from '../../src/admin/heap-watch.ts'
 import { silentLogger } from '../../src/ports.ts'
@@ -36,4 +37,28 @@ test('a process that makes no garbage learns by measuring that memory is free ag
   await expect.poll(measured, patient).toBeLessThan(full - 60)
   expect(warned).not.toHaveBeenCalled()
   expect(Reflect.get(process, 'emitWarning')).toBe(warned)
+})
+
+test('a collection that is under way is left to its steps', async () => {
+  const heap = watchHeap(countingMetrics(new Map()), 1e6, silentLogger)
+  onTestFinished(heap.close)
+  const order: string[] = []
+  onTestFinished(heap.watch(() => order.push('collected')))
+  // A chain cannot be visited side by side, so its collection takes many turns.
+  let chain: object = {}
+  for (let n = 0; n < 1_000_000; n++) chain = { chain }
+  const askMeanwhile = async (): Promise<string | undefined> => {
+    const observer = new PerformanceObserver((list) => {
+      const { detail } = list.getEntries().at(-1) as { detail?: { kind?: number } }
+      if (detail?.kind !== constants.NODE_PERFORMANCE_GC_INCREMENTAL) return
+      order.length = 0
+      heap.measure(() => order.push('done'))
+    })
+    observer.observe({ entryTypes: ['gc'] })
+    await measureMemory({ execution: 'eager' })
+    observer.disconnect()
+    return order[0]
+  }
+  await expect.poll(askMeanwhile, { timeout: 10_000 }).toBe('done')
+  expect(chain).toBeDefined()
 })
