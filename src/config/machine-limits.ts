@@ -70,14 +70,17 @@ export function readMachine(): Machine {
 
 /**
  * What V8 lets objects take that last. Its own figure includes the room for new objects, which on a large machine has 192 MiB
- * with Node 24, however small `--max-old-space-size` is. Of several such flags the last counts.
+ * with Node 24, however small `--max-old-space-size` is. Of several such flags the last counts. Without one, that room is
+ * 3 parts in 35 since Node 24, and 192 MiB at most. Before, it was too small to matter.
  */
 export function heapLimit(
   flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' '),
   ofV8 = getHeapStatistics().heap_size_limit,
+  node = Number.parseInt(process.versions.node),
 ): number {
   const said = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1]
-  return Math.min(ofV8, Number(said) * mebibyte || Infinity)
+  if (Number(said) > 0) return Math.min(ofV8, Number(said) * mebibyte)
+  return node < 24 ? ofV8 : ofV8 - Math.min(Math.floor((3 * ofV8) / 35), 192 * mebibyte)
 }
 
 /** That of the machine, or the limit of the container. */

@@ -56,7 +56,15 @@ test.each([
   ['--max-old-space-size=64 --no-warnings --max_old_space_size=256', 256],
   ['--max-old-space-size=0', 448],
 ])('the room for new objects is not divided: with "%s" there are %d MiB', (flags, mebibytes) =>
-  expect(heapLimit(flags, 448 * 2 ** 20)).toBe(mebibytes * 2 ** 20),
+  expect(heapLimit(flags, 448 * 2 ** 20, 20)).toBe(mebibytes * 2 ** 20),
+)
+
+test.each([
+  ['', 1_120, 1_024],
+  ['', 4_288, 4_096],
+  ['--max-old-space-size=2048', 2_144, 2_048],
+])('nor with Node 24: with "%s" it says %d MiB, and ends above %d', (flags, says, mebibytes) =>
+  expect(heapLimit(flags, says * 2 ** 20, 24)).toBe(mebibytes * 2 ** 20),
 )
 
 test.each([
