@@ -68,10 +68,11 @@ export class AttachedTopics {
     return [...(this.#sessions.get(sid)?.topics ?? [])]
   }
 
-  /** False: a heap is too full. The own topics of a session always fit. */
+  /** False: a heap is too full. The own topics of a session fit until it is full to the brim. */
   fitsHeap(from: Subscriber, topic: TopicName): boolean {
     const topics = this.#sessions.get(from.sid)?.topics
     if (isRoot(from) || topics?.has(topic) === true) return true
+    if (this.#heapRoom?.admitsAny() === false) return false
     if ((topics?.size ?? 0) < ownTopics || kindOf(topic) === 'me') return true
     return this.#heapRoom?.admits(1 + (this.#counts.get(from.uid) ?? 0)) ?? true
   }

@@ -4,13 +4,19 @@ import type { Cancel, Clock, Counter, Gauge, Heap, Logger, Metrics, Timers } fro
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { HeapMessage, Post } from '../wire/topic-messages.ts'
 
-/** Who holds no more topics is never refused one for a full heap, and never closed. */
+/** Who holds no more topics is never closed for a full heap, and is refused one only at the brim. */
 export const ordinaryTopics = 100
 /** Who holds more is closed first. */
 const manyTopics = 1_000
 /** Shares of the heap. It is full from the first on, until it is below the second. From the third on the node takes no new client. */
 const [fullShare, roomyShare, shutShare] = [0.8, 0.75, 0.85]
-/** What has not helped after so long will not help. Then the node works as if it had room, and V8 ends it if it has none, ms. */
+/** From this share on, until the heap is below `shutShare`, it is full to the brim: nobody but root attaches to anything. */
+const brimShare = 0.9
+/** Only while open topics take this share of the heap. Else refusing them frees too little, and a leak would lock all users out. */
+const openShare = 0.2
+/** What an open topic takes on a node, and each session or watcher there, bytes. */
+const [topicBytes, listenerBytes] = [1_500, 400]
+/** Below the brim, what has not helped after so long will not help. Then the node works as if it had room, and V8 ends it if it has none, ms. */
 export const giveUpAfterMs = 60_000
 /** Those with many topics are closed when a heap has been full for so long, and the others after twice that, ms. */
 export const closeAfterMs = 3_000
@@ -39,6 +45,8 @@ export interface HeapRoomDeps {
   nodes(): Iterable<NodeIndex>
   /** True if this node owns a partition. Then the sessions of all nodes take memory here. */
   isOwner(): boolean
+  /** What is open on this node, as an edge and as an owner. It visits every topic. */
+  open(): { readonly topics: number; readonly listeners: number }
   readonly clock: Clock
   readonly timers: Timers
   readonly logger: Logger
@@ -46,8 +54,8 @@ export interface HeapRoomDeps {
 }
 
 /**
- * The last bound on memory (P10): while the heap of this node or of any owner is full, users with many topics give way here.
- * Other bounds count one kind of thing, or one user. This one goes by what is measured (decisions/0028-a-full-heap-refuses.md).
+ * The last bound on memory (P10): while the heap of this node or of any owner is full, users with many topics give way here,
+ * and at the brim all do. Other bounds count one kind of thing, or one user. This one goes by what is measured (decisions/0028-a-full-heap-refuses.md).
  */
 export class HeapRoom {
   readonly #deps: HeapRoomDeps
@@ -63,7 +71,10 @@ export class HeapRoom {
   /** Null: the heap is below that mark. */
   #fullSince: number | null = null
   #shutSince: number | null = null
+  /** Infinity: the heap is full to the brim now. */
+  #brimUntil = -Infinity
   #ownerIsFullUntil = -Infinity
+  #ownerBrimUntil = -Infinity
   #nextListAt = -Infinity
   /** Infinity: a measurement is under way. */
   #measureAt = 0
@@ -90,7 +101,14 @@ export class HeapRoom {
 
   /** False: the heap of this node has no room for a new session. */
   get takesClients(): boolean {
-    return !this.#isRecent(this.#shutSince)
+    return !this.#lasts(this.#shutSince)
+  }
+
+  /** Whether a session may attach to anything new. */
+  admitsAny(): boolean {
+    const fits = this.#deps.clock.monotonic() >= Math.max(this.#brimUntil, this.#ownerBrimUntil)
+    if (!fits) this.#refused.add()
+    return fits
   }
 
   /**
@@ -101,7 +119,7 @@ export class HeapRoom {
     const now = this.#deps.clock.monotonic()
     if (now >= this.#unmeasured.until) this.#unmeasured = { share: 0, until: now + unmeasuredMs }
     if (topics > ordinaryTopics) {
-      const isPaced = bytes > 0 && this.#isRecent(this.#ownerIsFullUntil)
+      const isPaced = bytes > 0 && now < this.#ownerIsFullUntil + giveUpAfterMs
       if (this.#isFull() || now < this.#ownerIsFullUntil || (isPaced && now < this.#nextListAt)) {
         this.#refused.add()
         return false
@@ -117,8 +135,9 @@ export class HeapRoom {
     this.#closers.push(close)
   }
 
-  heard([, fullMs]: HeapMessage): void {
+  heard([, fullMs, isAtBrim]: HeapMessage): void {
     this.#ownerIsFullUntil = this.#deps.clock.monotonic() + believedMs
+    if (isAtBrim === true) this.#ownerBrimUntil = this.#ownerIsFullUntil
     this.#closeHeavy(fullMs)
   }
 
@@ -128,12 +147,14 @@ export class HeapRoom {
   }
 
   #isFull(): boolean {
-    if (this.#fullSince !== null) return this.#isRecent(this.#fullSince)
+    if (this.#fullSince !== null) return this.#lasts(this.#fullSince)
     return this.#latest.share + this.#unmeasured.share >= fullShare
   }
 
-  #isRecent(since: number | null): since is number {
-    return since !== null && this.#deps.clock.monotonic() - since < giveUpAfterMs
+  /** A step lasts for `giveUpAfterMs` from its beginning, or from when the heap left the brim. */
+  #lasts(since: number | null): since is number {
+    if (since === null) return false
+    return this.#deps.clock.monotonic() < Math.max(since, this.#brimUntil) + giveUpAfterMs
   }
 
   #measured(share: number): void {
@@ -143,19 +164,29 @@ export class HeapRoom {
     if (share >= fullShare) this.#fullSince ??= now
     else if (share < roomyShare) this.#fullSince = null
     this.#shutSince = share >= shutShare ? (this.#shutSince ?? now) : null
-    if (this.#looking !== null || (!this.#isRecent(this.#fullSince) && this.takesClients)) return
+    this.#brimUntil = this.#isAtBrim(share) ? Infinity : Math.min(this.#brimUntil, now)
+    if (this.#brimUntil === Infinity)
+      this.#warn('open topics fill the heap to the brim, so only root may attach to more')
+    if (this.#looking !== null || (!this.#lasts(this.#fullSince) && this.takesClients)) return
     this.#looking = this.#deps.timers.every(tellEveryMs, () => this.#look())
     this.#gauge.set(1)
     this.#warn('the heap is nearly full, so the node refuses what it can')
     this.#look()
   }
 
+  #isAtBrim(share: number): boolean {
+    if (share < (this.#brimUntil === Infinity ? shutShare : brimShare)) return false
+    const { topics, listeners } = this.#deps.open()
+    const bytes = topics * topicBytes + listeners * listenerBytes
+    return bytes >= openShare * (this.#deps.heap?.limitBytes ?? Infinity)
+  }
+
   #look(): void {
-    if (this.#isRecent(this.#fullSince)) {
+    if (this.#lasts(this.#fullSince)) {
       // Only a later measurement shows that the heap has stayed full. The first may have counted garbage.
       const fullMs = Math.floor(this.#latest.at - this.#fullSince)
-      if (this.#deps.isOwner())
-        for (const node of this.#deps.nodes()) this.#deps.post(node, [topicKinds.heap, fullMs])
+      const news: HeapMessage = [topicKinds.heap, fullMs, this.#brimUntil === Infinity]
+      if (this.#deps.isOwner()) for (const node of this.#deps.nodes()) this.#deps.post(node, news)
       this.#closeHeavy(fullMs)
     } else if (this.takesClients) return this.#stopLooking()
     this.#measureIfDue()

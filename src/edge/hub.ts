@@ -142,6 +142,13 @@ export class Hub implements Topics {
     return this.#proxies.size
   }
 
+  /** Their sessions and watchers together. */
+  countListeners(): number {
+    let count = 0
+    for (const { sessions, watchers } of this.#proxies.all()) count += sessions.size + watchers.size
+    return count
+  }
+
   ownerOf(partition: GroupId): NodeIndex {
     return this.#calls.ownerOf(partition)
   }
@@ -236,7 +243,7 @@ export class Hub implements Topics {
 
   /** Every topic that sessions of this node read, with their number. */
   attachedCounts(): (readonly [TopicName, number])[] {
-    return this.#proxies.attachedCounts()
+    return [...this.#proxies.all()].map(({ name }) => [name, this.attachedTo(name).length])
   }
 
   isAttached(sid: SessionId, topic: TopicName): boolean {

@@ -159,9 +159,8 @@ export class Proxies {
     return [...sessions].filter(({ live }) => live)
   }
 
-  /** Every topic that sessions of this node read, with their number. */
-  attachedCounts(): (readonly [TopicName, number])[] {
-    return [...this.#proxies.keys()].map((topic) => [topic, this.attachedTo(topic).length])
+  all(): Iterable<ProxyTopic> {
+    return this.#proxies.values()
   }
 
   isAttached(sid: SessionId, topic: TopicName): boolean {

@@ -86,7 +86,14 @@ export class TopicLayer {
       if (to !== self) this.#count(self, m)
       return deps.post(to, m)
     }
-    this.heapRoom = new HeapRoom({ ...deps, isOwner: () => this.owner.led.length > 0 })
+    this.heapRoom = new HeapRoom({
+      ...deps,
+      isOwner: () => this.owner.led.length > 0,
+      open: () => ({
+        topics: this.hub.topics + this.owner.topicCount,
+        listeners: this.hub.countListeners() + this.owner.countListeners(),
+      }),
+    })
     this.hub = new Hub({ ...deps, post, heapRoom: this.heapRoom })
     this.owner = new TopicOwner({
       ...deps,

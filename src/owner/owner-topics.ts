@@ -97,6 +97,13 @@ export class OwnerTopics {
     return count
   }
 
+  countListeners(): number {
+    let count = 0
+    for (const { topics } of this.#owned.values())
+      for (const { presence } of topics.values()) count += presence.listeners
+    return count
+  }
+
   find(name: string, partition = partitionOf(name, this.#count)): OwnerTopic | undefined {
     return this.#owned.get(partition)?.topics.get(name as TopicName)
   }

@@ -170,6 +170,11 @@ export class TopicOwner implements PartitionListener {
     return this.#topics.size
   }
 
+  /** The sessions and watchers of those topics, on all nodes. */
+  countListeners(): number {
+    return this.#topics.countListeners()
+  }
+
   /** The link to a node is up: tells it which partitions this node owns. */
   nodeUp(node: NodeIndex): void {
     const leads = this.led.map((p) => [p.id, p.term] as const)

@@ -303,8 +303,8 @@ export type Revoked = readonly [
 ]
 /** Sent to every node (edge/pressure.ts). Nodes of version 0.1.0 ignore it; those up to 0.3.3 know no `isHeavy`. */
 export type StrainMessage = readonly [41, isLate: boolean, isWaitedFor: boolean, isHeavy?: boolean]
-/** owner → every node: its heap has been full for so long (edge/heap-room.ts). Nodes up to 0.3.29 ignore it. */
-export type HeapMessage = readonly [47, fullMs: number]
+/** owner → every node: its heap has been full for so long (edge/heap-room.ts). Nodes up to 0.3.29 ignore it; 0.3.30 knows no `isAtBrim`. */
+export type HeapMessage = readonly [47, fullMs: number, isAtBrim?: boolean]
 
 /**
  * edge → owner: users, groups or files of a partition behind `after`, in the order of their keys; '': from the

@@ -16,6 +16,7 @@ function alone(heap = new SetHeap(), time = new VirtualTime(0)) {
     post: () => true,
     nodes: () => [],
     isOwner: () => true,
+    open: () => ({ topics: 10_000, listeners: 10_000 }),
     clock: time,
     timers: time,
     logger: { ...silentLogger, warn: (fields) => void lines.push(fields) },
@@ -229,3 +230,50 @@ test('P4: a failover that fills the new owner closes only those who hold much, a
   inRoom.publish(group, 'two')
   expect([await make(light, 1), light.data(group).flat()]).toEqual([200, [1, 'one', 2, 'two']])
 })
+
+test('a heap that something else than topics fills to the brim refuses no ordinary user', () => {
+  const { room, heap } = alone()
+  heap.collected(0.95)
+  expect(room.admitsAny()).toBe(true)
+})
+
+test.each([
+  ['the owner', 1],
+  ['the node of the sessions', 2],
+])(
+  'P10: while topics fill %s to the brim only root attaches, however long that lasts, and who is attached goes on',
+  async (_, node) => {
+    const { world, heavy, light, fill, make } = await cluster()
+    const { heap, topics } = world.node(node)
+    heap.limitBytes = 500_000
+    const phone = closable(light.beside('a'))
+    const root = Object.assign(light.beside('root'), { level: 'root' })
+    let n = 0
+    const codes = async (): Promise<number[]> => [
+      await make(light, ++n),
+      (await phone.me()).code,
+      (await phone.sub(group)).code,
+      (await light.sub(group)).code,
+      await make(root, ++n),
+    ]
+    // Root's topics fill it, so that closing frees too little.
+    for (const topic of groups) root.send(topic, { kind: 'sub' })
+    await fill(node, 0.9, 1_100)
+    expect(await codes()).toEqual([503, 503, 503, 200, 200])
+    await fill(node, 0.86, 2 * giveUpAfterMs)
+    expect([await codes(), topics.heapRoom.takesClients]).toEqual([
+      [503, 503, 503, 200, 200],
+      false,
+    ])
+    light.publish(group, 'still here', false)
+    await world.settle()
+    expect([light.data(group), light.hasEnded, heavy.hasEnded]).toEqual([
+      [[1, 'still here']],
+      false,
+      true,
+    ])
+    await fill(node, 0.84, believedMs + 1_000)
+    expect(await codes()).toEqual([200, 200, 200, 200, 200])
+    expect(world.node(2).topics.heapRoom.admits(101)).toBe(false)
+  },
+)

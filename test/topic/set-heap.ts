@@ -2,7 +2,7 @@ import type { Cancel, Heap } from '../../src/ports.ts'
 
 /** A heap that is as full as the test says. */
 export class SetHeap implements Heap {
-  readonly limitBytes = 100_000_000
+  limitBytes = 100_000_000
   /** What the next collection finds. */
   share = 0
   #measured: ((share: number) => void) | null = null
