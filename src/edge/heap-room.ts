@@ -99,6 +99,11 @@ export class HeapRoom {
     this.#watching = deps.heap?.watch((share) => this.#measured(share))
   }
 
+  /** By the latest measurement of this node. */
+  get wasFull(): boolean {
+    return this.#latest.share >= fullShare
+  }
+
   /** False: the heap of this node has no room for a new session. */
   get takesClients(): boolean {
     return !this.#lasts(this.#shutSince)

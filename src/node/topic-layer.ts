@@ -102,6 +102,7 @@ export class TopicLayer {
       mayGrow: (partition) => deps.mayGrow(partition),
       overhearers: this.overhearers,
       graceMs: deps.presenceGraceMs,
+      isHeapFull: () => this.heapRoom.wasFull,
       ownerOf: (partition) => ({
         node: this.hub.ownerOf(partition),
         term: this.hub.termOf(partition),

@@ -27,6 +27,7 @@ export interface OnlineNoticesDeps {
   /** How long after the last sign of a user the others learn that the user is offline, ms. */
   readonly graceMs: number
   readonly grace: Grace
+  readonly isHeapFull?: (() => boolean) | undefined
 }
 
 /** The topic that the notices are about. */
@@ -100,8 +101,9 @@ export class OnlineNotices implements Audience {
     if (!isMuted || this.#presence.agentOf(uid) !== undefined) this.tellOther(uid, !isMuted)
   }
 
+  /** A full heap has no room for the grace: with its timers a group takes half as much again, and thousands may be left at once. */
   left(uid: UserId): void {
-    this.#check(uid, this.#deps.graceMs)
+    this.#check(uid, this.#deps.isHeapFull?.() === true ? 0 : this.#deps.graceMs)
   }
 
   /** The user is gone for certain: no grace. */

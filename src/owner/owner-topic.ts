@@ -12,6 +12,7 @@ import { flat } from '../wire/topic-messages.ts'
 import { CallWatch } from './call-watch.ts'
 import type { Grace, GraceDeps } from './grace.ts'
 import { isSeeing, OnlineNotices } from './online-notices.ts'
+import type { OnlineNoticesDeps } from './online-notices.ts'
 import { Presence } from './presence.ts'
 import type { Watching } from './presence.ts'
 
@@ -29,7 +30,7 @@ interface Admission {
   attach: Attach
 }
 
-export interface OwnerTopicDeps extends GraceDeps {
+export interface OwnerTopicDeps extends GraceDeps, OnlineNoticesDeps {
   /** That of its partition. */
   readonly grace: Grace
   /** There is something to send. */

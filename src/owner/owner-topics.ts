@@ -50,6 +50,7 @@ export class OwnerTopics {
     clock: Clock
     timers: Timers
     graceMs: number
+    isHeapFull?: () => boolean
     overhearers: readonly Overhear[]
     /** The last session of a user has left their `me`. */
     seen: (uid: UserId, userAgent: string | null) => void
@@ -63,6 +64,7 @@ export class OwnerTopics {
     this.#topicDeps = {
       timers: deps.timers,
       graceMs: deps.graceMs,
+      isHeapFull: deps.isHeapFull,
       clock: deps.clock,
       grace: new Grace(deps), // of topics whose partition has just been lost
       gathered: (topic) => this.#gather(topic),

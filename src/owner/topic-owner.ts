@@ -53,6 +53,8 @@ export interface TopicOwnerDeps extends RevocationsDeps, LargeAnswersDeps, Overh
   readonly metrics: Metrics
   /** How long after the last sign of a user the others learn that the user is offline, ms. */
   readonly graceMs: number
+  /** True: they learn it at once. */
+  readonly isHeapFull: () => boolean
 }
 
 /** Takes requests of edges, lets partitions evaluate them, and sends the answers and streams. */

@@ -277,3 +277,12 @@ test.each([
     expect(world.node(2).topics.heapRoom.admits(101)).toBe(false)
   },
 )
+
+test('an owner whose heap is full drops at once what is left, for the grace would take more memory', async () => {
+  const { world, heavy, fill } = await cluster()
+  await fill(1, 0.8)
+  const before = world.node(1).owner.topicCount
+  heavy.gone()
+  await world.settle(100)
+  expect(before - world.node(1).owner.topicCount).toBe(groups.length)
+})
