@@ -14,7 +14,13 @@ export interface Forcible {
 /** What is done to an account from outside. `admin`: who did it, for the audit log. */
 export type AccountOrder =
   /** User: revokes all sessions and tokens issued so far, except the session `by`. → new serial */
-  | (Repeatable & { readonly kind: 'revoke'; readonly by: SessionId; readonly admin?: string })
+  | (Repeatable & {
+      readonly kind: 'revoke'
+      readonly by: SessionId
+      readonly admin?: string
+      /** The answer is the card, as it is then. Owners up to 0.3.30 ignore it. */
+      readonly withCard?: true
+    })
   /**
    * User: suspends or restores the account, for root. → true | false (it was so already) | null (no
    * such user)

@@ -117,9 +117,12 @@ export class User implements Entity {
         if (account?.erased === true) return respond(erasedEpoch)
         return respond(aliasOrEnd(ask.tag, row, () => this.#record.touchAccount()))
       }
+      case 'revoke': {
+        const result = administer(this.name, this.#record, ask, env)
+        return ask.withCard ? { ...result, response: this.#card() } : result
+      }
       case 'set-state':
       case 'set-level':
-      case 'revoke':
       case 'close':
       case 'expire':
         return administer(this.name, this.#record, ask, env)

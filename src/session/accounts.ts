@@ -78,8 +78,8 @@ export async function endLogins(
   { uid, login, secret }: { uid: UserId; login: string; secret: string },
 ): Promise<string | false | null> {
   for (let round = 0; round < maxResetRounds; round++) {
-    if ((await topics.order(uid, { kind: 'revoke', by: '' })) instanceof Unanswered) return null
-    const card = await topics.order(uid, { kind: 'card' })
+    const revoked = await topics.order(uid, { kind: 'revoke', by: '', withCard: true })
+    const card = typeof revoked === 'number' ? await topics.order(uid, { kind: 'card' }) : revoked
     if (card instanceof Unanswered || !isCard(card)) return null
     const name = card.login ?? login
     const change = { kind: 'login-change', uid, secret, by: '', epoch: card.serial } as const

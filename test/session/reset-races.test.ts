@@ -95,7 +95,7 @@ test.each(cases)('a reset by %s holds against a thief who %s, in any order', asy
 })
 
 test('of two resets that take turns, one holds and the other is refused', async () => {
-  for (let lead = 0; lead < 4; lead++) {
+  for (let lead = 0; lead < 3; lead++) {
     const w = await annasWorld()
     const byCode = stepwise(w, ({ resets }) => resets.code())
     const byAdmin = stepwise(w, ({ resets }) => resets.administrator())
@@ -154,4 +154,19 @@ test.each([
   w.ask(whom, order)
   expect(await nodeOf(w).resets.root()).toMatchObject({ error })
   expect(passwordIn(w, 'anna')).not.toBe('from root')
+})
+
+test.each([
+  ['this version', 0],
+  ['0.3.30', 1],
+])('a reset ends all logins at an owner of %s, and reads %i cards', async (_, reads) => {
+  const w = await annasWorld()
+  let cards = 0
+  const { resets } = nodeOf(w, (request) => {
+    if (request.kind === 'card') cards++
+    if (reads > 0) Reflect.deleteProperty(request, 'withCard')
+  })
+  expect(await resets.code()).toBe('hers again')
+  expect(cards).toBe(reads)
+  expect(w.ask('nam:basic:anna', { kind: 'login-find' })).toMatchObject({ epoch: cardIn(w).serial })
 })
