@@ -1,7 +1,8 @@
 import { Unanswered } from '../edge/topics.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { cardOf, deadlineOf, passwordToStore, refuseRevoked } from './accounts.ts'
+import { cardOf, passwordToStore, refuseRevoked } from './accounts.ts'
 import { cures } from './cures.ts'
+import type { RequestDeps } from './deadline.ts'
 import { malformed, policyRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { replacePassword } from './reset-password.ts'
@@ -24,6 +25,7 @@ const nameOfAnother = refusal('denied', {
 
 /** `{acc}` for more than one's own login: root suspends or resumes a user, or sets their password (protocol.md 2.4). */
 export async function administerAccount(
+  deps: RequestDeps,
   session: Session,
   uid: UserId,
   body: AccBody,
@@ -31,21 +33,23 @@ export async function administerAccount(
   const { status, scheme, cred, authlevel } = body
   if (session.level !== 'root') return refusal('denied')
   if (authlevel || cred?.length) return notOffered
-  if (status && !scheme) return setStatus(session, uid, body)
-  return !status && scheme?.toLowerCase() === 'basic' ? setPassword(session, uid, body) : notOffered
+  if (status && !scheme) return setStatus(deps, session, uid, body)
+  if (status || scheme?.toLowerCase() !== 'basic') return notOffered
+  return setPassword(deps, session, uid, body)
 }
 
 async function setStatus(
+  deps: RequestDeps,
   session: Session,
   uid: UserId,
   { id, status }: AccBody,
 ): Promise<Refusal | void> {
   if (status !== 'ok' && status !== 'susp') return malformed('status is susp or ok')
   if (uid === session.uid) return malformed('say in user whose status changes; not your own')
-  const revoked = await refuseRevoked(session)
+  const revoked = await refuseRevoked(deps, session)
   if (revoked !== null) return revoked
   const order = { kind: 'set-state', state: status, admin: session.uid } as const
-  const answer = await session.deps.topics.order(uid, order)
+  const answer = await deps.topics.order(uid, order)
   if (answer instanceof Unanswered) return refusal(answer.why)
   if (answer === null) return refusal('user-not-found')
   if (answer === false) session.reply(id ?? undefined, undefined, 304, 'not modified')
@@ -53,16 +57,20 @@ async function setStatus(
 }
 
 /** A reset, as an operator makes it, but with the password that root has chosen (protocol.md 8.6). */
-async function setPassword(session: Session, uid: UserId, body: AccBody): Promise<Refusal | void> {
-  const { deps } = session
+async function setPassword(
+  deps: RequestDeps,
+  session: Session,
+  uid: UserId,
+  body: AccBody,
+): Promise<Refusal | void> {
   const bytes = secretOf(body.secret)
   const said = bytes === null ? null : loginAndPassword(bytes)
   if (said === null) return cures.notBasic
   const fault = faultOfPassword(said.password, deps.options.minPasswordLength)
   if (fault !== null) return policyRefusal(fault, { what: 'auth' })
-  const secret = await passwordToStore(deps, said.password, session.address, deadlineOf(deps))
+  const secret = await passwordToStore(deps, said.password, session.address)
   if (secret === undefined) return refusal('queue-full')
-  const revoked = await refuseRevoked(session)
+  const revoked = await refuseRevoked(deps, session)
   if (revoked !== null) return revoked
   const card = await cardOf(deps, uid)
   if (card === undefined) return refusal('no-owner')
@@ -73,7 +81,7 @@ async function setPassword(session: Session, uid: UserId, body: AccBody): Promis
   if (!login) return withoutLogin
   if (said.login !== '' && said.login !== login) return notOffered
   const change = { uid, login, secret, admin: session.uid }
-  const why = await replacePassword(deps.topics, change, nameOfAnother)
+  const why = await replacePassword(deps, change, nameOfAnother)
   if (why !== null) return why
   session.reply(body.id ?? undefined, undefined, 200, 'ok')
 }

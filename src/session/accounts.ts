@@ -5,62 +5,57 @@ import { Unanswered } from '../edge/topics.ts'
 import type { Topics } from '../edge/topics.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { limits } from '../limits.ts'
 import type { Person } from './check-secret.ts'
+import { inTime } from './deadline.ts'
+import type { RequestDeps } from './deadline.ts'
 import { refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
-import { inTime } from './session-deps.ts'
 import type { SessionDeps } from './session-deps.ts'
 import type { Session } from './session.ts'
 import { limitedFeature, validatedFeature } from './token.ts'
 
-/**
- * An account appears a moment after its login name. Pause between attempts to read it, and the time
- * after which to give up, ms.
- */
+/** An account appears a moment after its login name. Pause between attempts to read it, ms. */
 const cardRetryMs = 20
-const cardPatienceMs = 3_000
+/** What is left of a request's time when it stops waiting for that, unless it says otherwise, ms. */
+const afterCardMs = 1_000
 /** What is left of a request's time when a password has been hashed, so that the cluster can store it, ms. */
 const storingMs = 500
 /** How often a reset ends all logins while these go on changing the password. Above: its outcome is unknown. */
 const maxResetRounds = 3
 
-/** The user's card. Null if there is no such user. Undefined if no answer comes before `deadline`, monotonic ms; missing: within 4 s. */
+/** The user's card. Null if there is no such user. Undefined if no answer comes in time. */
 export async function cardOf(
-  deps: Pick<SessionDeps, 'topics'>,
+  deps: Pick<RequestDeps, 'topics'>,
   uid: UserId,
-  deadline?: number,
 ): Promise<UserCard | null | undefined> {
-  const answer = await deps.topics.ask(uid, { kind: 'card' }, deadline)
+  const answer = await deps.topics.ask(uid, { kind: 'card' })
   return answer === null || answer === undefined || isCard(answer) ? answer : undefined
 }
 
-/** Like cardOf, for a user whose login name exists. Waits while the account is being created. `until`: for so long, monotonic ms. */
+/** Like cardOf, for a user whose login name exists. Waits while the account is being created, until `spareMs` before the deadline. */
 export async function cardSoon(
-  deps: SessionDeps,
+  deps: RequestDeps,
   uid: UserId,
-  until = deps.clock.monotonic() + cardPatienceMs,
-  deadline?: number,
+  spareMs = afterCardMs,
 ): Promise<UserCard | null | undefined> {
   for (;;) {
-    const card = await cardOf(deps, uid, deadline)
-    if (card !== null || deps.clock.monotonic() >= until) return card
+    const card = await cardOf(deps, uid)
+    if (card !== null || deps.clock.monotonic() >= deps.until - spareMs) return card
     await new Promise<void>((resolve) => deps.timers.after(cardRetryMs, resolve))
   }
 }
 
 /**
  * Reads the user's card when everything issued under `serial` is revoked; the order to revoke it is
- * on its way. Undefined if that is not so before `until`, monotonic ms.
+ * on its way. Undefined if that is not so before the deadline.
  */
 export async function cardAfter(
-  deps: SessionDeps,
+  deps: RequestDeps,
   uid: UserId,
   serial: number,
-  until: number,
 ): Promise<UserCard | undefined> {
-  while (deps.clock.monotonic() < until) {
-    const card = await cardOf(deps, uid, until)
+  while (deps.clock.monotonic() < deps.until) {
+    const card = await cardOf(deps, uid)
     if (card && card.serial > serial) return card
     await new Promise<void>((resolve) => deps.timers.after(cardRetryMs, resolve))
   }
@@ -106,38 +101,37 @@ export function refuseLesserLogin(
 }
 
 /** For what an administrator does past the owners of topics. This node may not have heard that the login is void, so the account is asked. */
-export async function refuseRevoked({ deps, uid, serial }: Session): Promise<Refusal | null> {
+export async function refuseRevoked(
+  deps: RequestDeps,
+  { uid, serial }: Session,
+): Promise<Refusal | null> {
   const card = await cardOf(deps, uid)
   if (card === undefined) return refusal('no-owner')
   return card?.serial === serial ? null : refusal('denied')
 }
 
-/** When a request that begins now must have its answer, monotonic ms. */
-export function deadlineOf({ clock }: Pick<SessionDeps, 'clock'>): number {
-  return clock.monotonic() + limits.requestDeadlineMs
-}
-
-/** The text to store for a password. Undefined if it cannot be made early enough to be stored before `until`, monotonic ms. */
+/** The text to store for a password. Undefined if it cannot be made early enough to be stored before the deadline. */
 export function passwordToStore(
-  deps: SessionDeps,
+  deps: RequestDeps,
   password: string,
   address: string,
-  until: number,
 ): Promise<string | undefined> {
-  const ms = until - deps.clock.monotonic() - storingMs
-  return inTime(deps, ms, deps.passwords.hash(password, address))
+  return inTime(deps, deps.passwords.hash(password, address), storingMs)
 }
 
 /** What the user must prove, as far as it is still required here. */
 export function stillUnproved(
-  { codes }: SessionDeps,
+  { codes }: Pick<SessionDeps, 'codes'>,
   { unproved = [] }: Person,
 ): readonly string[] {
   return unproved.filter((meth) => codes?.required.includes(meth) === true)
 }
 
 /** The params of a successful login, with a new token (protocol.md 8.2). */
-export function admission(deps: SessionDeps, who: Person): { readonly [key: string]: Json } {
+export function admission(
+  deps: Omit<SessionDeps, 'topics'>,
+  who: Person,
+): { readonly [key: string]: Json } {
   const { limit = Infinity } = who
   const expires = Math.min(limit, deps.clock.now() + deps.options.tokenLifetimeS * 1_000)
   const features = validatedFeature | (limit === Infinity ? 0 : limitedFeature)
@@ -162,13 +156,12 @@ export function hasOtherLogin(card: UserCard | null | undefined, login: string):
  * card may be newer than the password: then the answer is `changed`. Null: it is still the same.
  */
 export async function refuseOldPassword(
-  { topics }: Pick<SessionDeps, 'topics'>,
+  { topics }: Pick<RequestDeps, 'topics'>,
   login: string,
   checked: Pick<LoginRecord, 'secret'>,
   changed: Refusal,
-  until?: number,
 ): Promise<Refusal | null> {
-  const still = await topics.ask(loginKey(login), { kind: 'login-find' }, until)
+  const still = await topics.ask(loginKey(login), { kind: 'login-find' })
   if (still === undefined) return refusal('no-owner')
   return isLoginRecord(still) && still.secret === checked.secret ? null : changed
 }

@@ -4,7 +4,8 @@ import type { Verb } from '../chat/verbs.ts'
 import { lruCache } from '../edge/lru-cache.ts'
 import { Unanswered } from '../edge/topics.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { cardSoon, deadlineOf } from './accounts.ts'
+import { cardSoon } from './accounts.ts'
+import { forRequest } from './deadline.ts'
 import { isRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import type { Session } from './session.ts'
@@ -51,11 +52,11 @@ function isFresh({ deps: { clock, topics }, sid }: Session, uid: UserId, known: 
 }
 
 async function lookUp(
-  { deps, uid: by }: Session,
+  session: Session,
   uid: UserId,
   before: Known | undefined,
 ): Promise<Known | Refusal> {
-  const until = deadlineOf(deps)
+  const deps = forRequest(session.deps)
   const readAt = deps.clock.monotonic()
   deps.metrics.oboLookUps.add()
   const card = await cardSoon(deps, uid) // a bot may have made it a moment ago
@@ -64,8 +65,8 @@ async function lookUp(
     return refusal('user-not-found', { cure: 'name in extra.obo a user who has an account' })
   const at = deps.clock.now()
   if (before?.notedOn !== dayOf(at)) {
-    const entry = { at, by, what: 'act as user', whom: uid }
-    const noted = await deps.topics.order(auditName(at), { kind: 'audit-add', entry }, until)
+    const entry = { at, by: session.uid, what: 'act as user', whom: uid }
+    const noted = await deps.topics.order(auditName(at), { kind: 'audit-add', entry })
     if (noted instanceof Unanswered) return refusal('no-owner') // the request itself has not begun
   }
   return { state: card.state, serial: card.serial, readAt, notedOn: dayOf(at) }

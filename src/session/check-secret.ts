@@ -9,6 +9,8 @@ import {
   refuseOldPassword,
 } from './accounts.ts'
 import { cures } from './cures.ts'
+import { forRequest, inTime } from './deadline.ts'
+import type { RequestDeps } from './deadline.ts'
 import { personOf } from './login-providers.ts'
 import { isRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
@@ -34,14 +36,16 @@ export interface Person {
  * Finds whose secret this is (protocol.md 8.1). If the answer may change in a moment it is 503.
  * `address`: that of the client, to limit guessing.
  */
-export function checkSecret(
-  deps: SessionDeps,
+export async function checkSecret(
+  deps: RequestDeps,
   scheme: string,
   secret: Buffer,
   address: string,
 ): Promise<Person | Refusal> {
-  if (scheme === 'basic') return basic(deps, secret, address)
-  return scheme === 'token' ? token(deps, secret) : elsewhere(deps, scheme, secret, address)
+  if (scheme === 'token') return token(deps, secret)
+  const found =
+    scheme === 'basic' ? basic(deps, secret, address) : elsewhere(deps, scheme, secret, address)
+  return (await inTime(deps, found)) ?? refusal('queue-full')
 }
 
 /** True for the schemes that {@link checkSecret} knows here. */
@@ -50,17 +54,18 @@ export function isLoginScheme({ providers }: SessionDeps, scheme: string): boole
 }
 
 async function elsewhere(
-  deps: SessionDeps,
+  deps: RequestDeps,
   scheme: string,
   secret: Buffer,
   address: string,
 ): Promise<Person | Refusal> {
   const proved = (await deps.providers?.check(scheme, secret, address)) ?? refusal('unknown-scheme')
-  return isRefusal(proved) ? proved : personOf(deps, proved)
+  // However slow the other system was, a first login makes its account, and the next one finds it.
+  return isRefusal(proved) ? proved : personOf(forRequest(deps.unhurried), proved)
 }
 
 async function basic(
-  deps: SessionDeps,
+  deps: RequestDeps,
   secret: Buffer,
   address: string,
 ): Promise<Person | Refusal> {
@@ -84,7 +89,7 @@ async function basic(
   return refused ?? personBehind(card, record.level, login)
 }
 
-async function token(deps: SessionDeps, secret: Buffer): Promise<Person | Refusal> {
+async function token(deps: RequestDeps, secret: Buffer): Promise<Person | Refusal> {
   const now = deps.clock.now()
   // Programs of gRPC send bytes, and some send those of the text that they got.
   const inText = (): Buffer => Buffer.from(secret.toString('latin1'), 'base64')

@@ -10,6 +10,7 @@ import { progressPing } from '../wire/client-frames.ts'
 import type { MessageBounds } from '../wire/oversize-filter.ts'
 import { Codes } from './codes.ts'
 import type { CodeSender } from './codes.ts'
+import { forRequest } from './deadline.ts'
 import { sendAllAway } from './drain.ts'
 import type { SessionOptions } from './session-options.ts'
 import { Entrance } from './entrance.ts'
@@ -238,7 +239,7 @@ export class ClientServer {
 
   /** The params of a login for somebody who has logged in at another system. */
   async admit(proved: ProvedLogin): Promise<ReturnType<typeof admission> | Refusal> {
-    const who = await personOf(this.#deps, proved)
+    const who = await personOf(forRequest(this.#deps), proved)
     return isRefusal(who) ? who : admission(this.#deps, who)
   }
 

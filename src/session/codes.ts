@@ -42,7 +42,7 @@ export interface CodeSender {
 }
 
 export interface CodesDeps {
-  readonly topics: Topics
+  readonly topics: Pick<Topics, 'ask' | 'order'>
   readonly clock: Clock
   readonly logger: Logger
   readonly sender: CodeSender
@@ -74,11 +74,17 @@ export class Codes {
   readonly #resets: AddressGate
   readonly #targets: AddressGate
 
-  constructor(deps: CodesDeps) {
+  /** `of`: both count against the same limits. */
+  constructor(deps: CodesDeps, of?: Codes) {
     const { limits = ownLimits } = deps
     this.#deps = deps
-    this.#resets = new AddressGate(resetsPerMinute, 60, limits('resets'))
-    this.#targets = new AddressGate(codesPerHour, 3_600, limits('codes'))
+    this.#resets = of ? of.#resets : new AddressGate(resetsPerMinute, 60, limits('resets'))
+    this.#targets = of ? of.#targets : new AddressGate(codesPerHour, 3_600, limits('codes'))
+  }
+
+  /** The same for one request, whose `topics` have its deadline. */
+  through(topics: CodesDeps['topics']): Codes {
+    return new Codes({ ...this.#deps, topics }, this)
   }
 
   get required(): readonly string[] {

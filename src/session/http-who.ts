@@ -3,6 +3,7 @@ import { cookieOf } from './api-key.ts'
 import { stillUnproved } from './accounts.ts'
 import { checkSecret } from './check-secret.ts'
 import type { Person } from './check-secret.ts'
+import { forRequest } from './deadline.ts'
 import { isRefusal, malformed, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { secretOf } from './secret.ts'
@@ -46,7 +47,7 @@ export async function whoClaims(
   const secret = secretOf(claim.secret)
   if (secret === null || (scheme !== 'basic' && scheme !== 'token'))
     return malformed('say Token or Basic, and the base64 of the secret')
-  const found = await checkSecret(deps, scheme, secret, address)
+  const found = await checkSecret(forRequest(deps), scheme, secret, address)
   return !isRefusal(found) && stillUnproved(deps, found).length > 0 ? unproved : found
 }
 

@@ -2,16 +2,16 @@ import type { EntityRequest } from '../chat/ask.ts'
 import { providedTags } from '../chat/tag-list.ts'
 import { mayBeDone, Unanswered } from '../edge/topics.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { limits } from '../limits.ts'
 import { cardSoon } from './accounts.ts'
 import type { Person } from './check-secret.ts'
+import { inTime } from './deadline.ts'
+import type { RequestDeps } from './deadline.ts'
 import { accountOf, beginAccount, holderOf } from './external-ids.ts'
 import type { ExternalId, UserProfile } from './external-ids.ts'
 import { insist } from './insist.ts'
 import { isRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
-import { inTime, minted } from './session-deps.ts'
-import type { SessionDeps } from './session-deps.ts'
+import { minted } from './session-deps.ts'
 import { maxTagLength, minTagLength } from './session-options.ts'
 
 /** Who has logged in at another system. */
@@ -39,7 +39,7 @@ const attempts = 20
 const pauseMs = 100
 
 /** Finds the account of somebody who has logged in at another system. The first login makes it. */
-export async function personOf(deps: SessionDeps, proved: ProvedLogin): Promise<Person | Refusal> {
+export async function personOf(deps: RequestDeps, proved: ProvedLogin): Promise<Person | Refusal> {
   const uid = await userOf(deps, proved)
   if (typeof uid === 'object') return uid
   const card = await cardSoon(deps, uid)
@@ -55,7 +55,7 @@ export async function personOf(deps: SessionDeps, proved: ProvedLogin): Promise<
   return { uid, level: 'auth', login: card.login ?? '', serial: card.serial }
 }
 
-async function userOf(deps: SessionDeps, proved: ProvedLogin): Promise<UserId | Refusal> {
+async function userOf(deps: RequestDeps, proved: ProvedLogin): Promise<UserId | Refusal> {
   if ('uid' in proved) return proved.uid
   if ('link' in proved) return proved.isDisabled ? refusal('denied') : linked(deps, proved)
   for (let attempt = 0; attempt < attempts; attempt++) {
@@ -85,7 +85,7 @@ async function userOf(deps: SessionDeps, proved: ProvedLogin): Promise<UserId | 
 
 /** The other system learns the id before the user is let in. If it refuses, the account goes again. */
 async function linked(
-  deps: SessionDeps,
+  deps: RequestDeps,
   proved: Extract<ProvedLogin, { link: unknown }>,
 ): Promise<UserId | Refusal> {
   const uid = minted(() => deps.mint.user(), deps.logger)
@@ -105,6 +105,6 @@ async function linked(
   }
   // Without an answer it may have stored the id all the same, and would name a deleted account for ever.
   if (why.error === 'provider-away') return why
-  await inTime(deps, limits.requestDeadlineMs, close())
+  await inTime(deps, close())
   return why
 }

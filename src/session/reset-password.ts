@@ -1,11 +1,21 @@
 import { Unanswered } from '../edge/topics.ts'
 import type { Topics } from '../edge/topics.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { deadlineOf, endLogins, loginKey, passwordToStore } from './accounts.ts'
+import { endLogins, loginKey, passwordToStore } from './accounts.ts'
+import { inTime } from './deadline.ts'
+import type { RequestDeps } from './deadline.ts'
 import { isRefusal, malformed, policyRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { faultOfPassword, loginAndPassword, secretOf } from './secret.ts'
 import type { Session } from './session.ts'
+
+interface Reset {
+  readonly uid: UserId
+  readonly login: string
+  readonly secret: string
+  /** Who does it, for the audit log. */
+  readonly admin?: UserId
+}
 
 const resetMeanwhile =
   'another reset has set the password at the same time; log in with that, or ask for a new code'
@@ -16,11 +26,12 @@ const resetMeanwhile =
  * wrong code. All sessions and tokens of the account end.
  */
 export async function resetPassword(
+  deps: RequestDeps,
   session: Session,
   code: string | null | undefined,
   secret: string | null | undefined,
 ): Promise<Refusal | null> {
-  const { topics, options, codes } = session.deps
+  const { options, codes } = deps
   const failed = refusal('auth-failed', { what: 'auth' })
   const text = secretOf(code)
   const bytes = secretOf(secret)
@@ -30,22 +41,31 @@ export async function resetPassword(
     return malformed('tmpsecret is the base64 of CODE:METHOD:ADDRESS, and secret that of :PASSWORD')
   const fault = faultOfPassword(parts.password, options.minPasswordLength)
   if (fault !== null) return policyRefusal(fault, { what: 'auth' })
-  const until = deadlineOf(session.deps)
-  const hashed = await passwordToStore(session.deps, parts.password, session.address, until)
+  const hashed = await passwordToStore(deps, parts.password, session.address)
   if (hashed === undefined) return refusal('queue-full')
   const who = await codes.whoResets(text.toString('utf8'), session.sid)
   if (isRefusal(who)) return who
   if (parts.login !== '' && parts.login !== who.login) return failed
-  return replacePassword(topics, { uid: who.uid, login: who.login, secret: hashed }, failed)
+  return replacePassword(deps, { uid: who.uid, login: who.login, secret: hashed }, failed)
 }
 
 /**
- * Gives `secret` to the login name, and ends all logins of its user. `admin`: who does it, for the audit log. `notTheirs`: the
- * answer if the name does not lead to that user.
+ * Gives `secret` to the login name, and ends all logins of its user. `notTheirs`: the answer if the name does not lead to that user.
+ * Half a reset would leave a thief their chance, so it goes on after the deadline.
  */
 export async function replacePassword(
+  deps: RequestDeps,
+  reset: Reset,
+  notTheirs: Refusal,
+): Promise<Refusal | null> {
+  const work = replace(deps.unhurried.topics, reset, notTheirs)
+  const why = await inTime(deps, deps.owed.until(work, { request: 'revoke', entity: reset.uid }))
+  return why === undefined ? refusal('no-answer') : why
+}
+
+async function replace(
   topics: Pick<Topics, 'order'>,
-  { login, ...change }: { uid: UserId; login: string; secret: string; admin?: UserId },
+  { login, ...change }: Reset,
   notTheirs: Refusal,
 ): Promise<Refusal | null> {
   const changed = await topics.order(loginKey(login), { kind: 'login-change', ...change, by: '' })

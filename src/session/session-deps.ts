@@ -30,7 +30,11 @@ export interface IdSource {
 
 /** What all sessions of a node share, so that each needs only one reference. */
 export interface SessionDeps {
-  readonly topics: Topics
+  /** No step asks without a deadline. Those of a request get theirs from `forRequest`. */
+  readonly topics: Omit<Topics, 'ask' | 'order'> & {
+    ask(...question: Required<Parameters<Topics['ask']>>): ReturnType<Topics['ask']>
+    order(...request: Required<Parameters<Topics['order']>>): ReturnType<Topics['order']>
+  }
   readonly options: SessionOptions
   readonly clock: Clock
   readonly timers: Timers
@@ -53,21 +57,6 @@ export interface SessionDeps {
   readonly codes: Codes | null
   /** Null: only this cluster says who somebody is. */
   readonly providers: LoginProviders | null
-}
-
-/**
- * What `work` gives; undefined if that takes longer than `ms`. It goes on all the same, so it must change nothing that the client would not
- * expect after a 503.
- */
-export function inTime<T>(
-  { timers }: Pick<SessionDeps, 'timers'>,
-  ms: number,
-  work: Promise<T>,
-): Promise<T | undefined> {
-  return new Promise((resolve, reject) => {
-    const cancel = timers.after(Math.max(0, ms), () => resolve(undefined))
-    work.then(resolve, reject).finally(cancel)
-  })
 }
 
 /** Returns what `mint` makes. Null if it cannot make anything now; the client then gets 503. */

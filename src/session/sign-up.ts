@@ -5,13 +5,13 @@ import { mayBeDone, Unanswered, type Topics } from '../edge/topics.ts'
 import { work } from '../edge/work-debts.ts'
 import { limits } from '../limits.ts'
 import { isLoginRecord, loginKey } from './accounts.ts'
-import { insist, type InsistingDeps } from './insist.ts'
+import { inTime } from './deadline.ts'
+import type { RequestDeps } from './deadline.ts'
+import { insist } from './insist.ts'
 import { AddressGate } from './address-gate.ts'
 import { policyRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import type { CredBody } from './schema.ts'
-import { inTime } from './session-deps.ts'
-import type { SessionDeps } from './session-deps.ts'
 import type { SessionOptions } from './session-options.ts'
 import { ownLimit } from './shared-limits.ts'
 
@@ -21,8 +21,8 @@ export const invitationMethod = 'invite'
 const invitationDomain = '@invite'
 /** Sign-ups that wait for the debts of their addresses, and those that have given up but are still in line. Above: no further one waits. */
 const maxWaiting = 512
-/** So long one waits, ms. It needs the rest of its time to make the account. */
-const maxWaitMs = limits.requestDeadlineMs / 2
+/** What is left of its time when one stops waiting, so that it can make the account, ms. */
+const makingMs = limits.requestDeadlineMs / 2
 const badInvitation = policyRefusal('this invitation is unknown, used up or expired', {
   what: invitationMethod,
 })
@@ -66,12 +66,9 @@ export class SignUpPolicy {
 
   /**
    * Charges the address for one more account: a new user has no debts, so the user cannot pay. Its sign-ups pay apart from its logins,
-   * so that they hold up nobody who has an account. While they are in debt this waits, for `maxWaitMs` at most. False: it was not its turn.
+   * so that they hold up nobody who has an account. While they are in debt this waits, for half its time at most. False: it was not its turn.
    */
-  async pay(
-    { address, isByRoot }: SignUpRequest,
-    deps: Pick<SessionDeps, 'timers'>,
-  ): Promise<boolean> {
+  async pay({ address, isByRoot }: SignUpRequest, deps: RequestDeps): Promise<boolean> {
     if (isByRoot) return true
     const { debts } = this.#topics
     const payer = `sign-ups ${address}`
@@ -84,7 +81,7 @@ export class SignUpPolicy {
           resolve(true)
         }),
       )
-      if ((await inTime(deps, maxWaitMs, turn)) === undefined) return false
+      if ((await inTime(deps, turn, makingMs)) === undefined) return false
     }
     debts.charge(payer, work.signUp)
     return true
@@ -97,36 +94,33 @@ export class SignUpPolicy {
   async refuseUninvited(
     request: SignUpRequest,
     { uid, login }: { readonly uid: UserId; readonly login: string },
-    until: number,
+    { topics }: RequestDeps,
   ): Promise<Refusal | null> {
     const hash = this.#neededInvitation(request)
     if (hash === null) return null
-    const known = await this.#topics.ask(loginKey(login), { kind: 'login-find' }, until)
+    const known = await topics.ask(loginKey(login), { kind: 'login-find' })
     if (known === undefined) return refusal('no-owner')
     const check = {
       kind: 'invitation-check',
       hash,
       uid: isLoginRecord(known) ? known.uid : uid,
     } as const
-    const isGood = await this.#topics.ask(invitationsName, check, until)
+    const isGood = await topics.ask(invitationsName, check)
     if (isGood === undefined) return refusal('no-owner')
     return isGood === false ? badInvitation : null
   }
 
-  /**
-   * Takes the invitation for `uid`, if one is needed. Call the result if no account comes of it. `until`: the deadline, monotonic ms.
-   */
+  /** Takes the invitation for `uid`, if one is needed. Call the result if no account comes of it. */
   async take(
     request: SignUpRequest,
     uid: UserId,
-    until: number,
-    deps: InsistingDeps,
+    deps: RequestDeps,
   ): Promise<Refusal | (() => void)> {
     const hash = this.#neededInvitation(request)
     if (hash === null) return () => {}
     const use = { kind: 'invitation-use', hash, uid } as const
     const giveBack = () => void insist(deps, invitationsName, { ...use, kind: 'invitation-return' })
-    const answer = await this.#topics.order(invitationsName, use, until)
+    const answer = await deps.topics.order(invitationsName, use)
     if (mayBeDone(answer)) giveBack() // it may be used, and the next attempt has another `uid`
     if (answer instanceof Unanswered) return refusal('no-owner')
     return answer === true ? giveBack : badInvitation

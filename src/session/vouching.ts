@@ -6,6 +6,8 @@ import type { UserId } from '../ids/user-id.ts'
 import { Unanswered } from '../edge/topics.ts'
 import type { UserCard } from '../chat/command.ts'
 import { cardOf, cardSoon, hasOtherLogin, isLoginRecord } from './accounts.ts'
+import { forRequest } from './deadline.ts'
+import type { RequestDeps } from './deadline.ts'
 import { isNobodysPassword, nobodysPassword } from './password.ts'
 import { isRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
@@ -29,13 +31,14 @@ export class Vouching {
 
   /** `makes`: an account without a password is made if there is none. */
   async forUser(uid: UserId, makes: boolean): Promise<{ token: string } | Refusal> {
-    const card = await cardOf(this.#deps, uid)
+    const deps = forRequest(this.#deps)
+    const card = await cardOf(deps, uid)
     if (card === null && makes) {
       const account = this.#accountOf(uid, '')
-      const answer = await this.#deps.topics.order(uid, { kind: 'account-create', account })
+      const answer = await deps.topics.order(uid, { kind: 'account-create', account })
       if (answer instanceof Unanswered) return refusal(answer.why)
       this.#deps.metrics.accounts.add()
-      return this.#issue(await cardSoon(this.#deps, uid), '')
+      return this.#issue(await cardSoon(deps, uid, 0), '')
     }
     return this.#issue(card, '')
   }
@@ -45,12 +48,13 @@ export class Vouching {
     login: string,
     makes: boolean,
     which: { readonly onlyWithoutPassword?: boolean | undefined } = {},
+    deps = forRequest(this.#deps),
   ): Promise<{ token: string } | Refusal> {
-    const found = await this.#recordOf(login)
+    const found = await this.#recordOf(deps, login)
     if (found !== null) {
       if (isRefusal(found)) return found
       if (which.onlyWithoutPassword && !isNobodysPassword(found.secret)) return refusal('denied')
-      return this.#issue(await cardSoon(this.#deps, found.uid), login)
+      return this.#issue(await cardSoon(deps, found.uid, 0), login)
     }
     if (!makes) return refusal('user-not-found')
     const made = minted(() => this.#deps.mint.user(), this.#deps.logger)
@@ -62,21 +66,20 @@ export class Vouching {
       parallel: 1,
     })
     const order = { kind: 'login-create', account, secret, key: made } as const
-    const answer = await this.#deps.topics.order(uniqueNameKey('basic:' + login), order)
+    const answer = await deps.topics.order(uniqueNameKey('basic:' + login), order)
     if (answer instanceof Unanswered) return refusal(answer.why)
-    if (answer !== 'ok') return this.forLogin(login, false, which) // somebody else was faster
+    if (answer !== 'ok') return this.forLogin(login, false, which, deps) // somebody else was faster
     this.#deps.metrics.accounts.add()
-    return this.#issue(await cardSoon(this.#deps, made), login)
+    return this.#issue(await cardSoon(deps, made, 0), login)
   }
 
   /** Null: nobody has this login name. */
   async userOf(login: string): Promise<{ uid: UserId | null } | Refusal> {
-    const found = await this.#recordOf(login)
+    const found = await this.#recordOf(forRequest(this.#deps), login)
     return found !== null && isRefusal(found) ? found : { uid: found?.uid ?? null }
   }
 
-  async #recordOf(login: string): Promise<LoginRecord | null | Refusal> {
-    const { topics } = this.#deps
+  async #recordOf({ topics }: RequestDeps, login: string): Promise<LoginRecord | null | Refusal> {
     const found = await topics.ask(uniqueNameKey('basic:' + login), { kind: 'login-find' })
     if (found === undefined) return refusal('no-owner')
     return isLoginRecord(found) ? found : null

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { Restorations } from '../../src/admin/restorations.ts'
 import { Unanswered } from '../../src/edge/topics.ts'
 import { tellDevice } from '../../src/session/devices.ts'
+import { forRequest } from '../../src/session/deadline.ts'
 import { personOf } from '../../src/session/login-providers.ts'
 import type { SessionDeps } from '../../src/session/session-deps.ts'
 import type { Session } from '../../src/session/session.ts'
@@ -127,7 +128,8 @@ test.each(['password', 'provider', 'voucher'] as const)(
     const deps = session.deps as unknown as SessionDeps
     const attempt = {
       password: () => logIn('dora:secret12'),
-      provider: () => personOf(deps, { isDisabled: false, externalId: 'shop:42', profile: {} }),
+      provider: () =>
+        personOf(forRequest(deps), { isDisabled: false, externalId: 'shop:42', profile: {} }),
       voucher: () => new Vouching(deps).forLogin('dora', true),
     }[way]
     w.late.add(dora)

@@ -53,8 +53,9 @@ test('who has not proved a required address is nobody for requests by HTTP', asy
   const uid = await edge.user('ann')
   edge.topics.cards.set(uid, { ...edge.topics.cards.get(uid)!, unproved: ['email'] })
   const { topics, tokens } = edge
+  const clock = { now: Date.now, monotonic: () => 0 }
   const deps = (required: string[]) =>
-    ({ topics, tokens, clock: Date, codes: { required } }) as unknown as SessionDeps
+    ({ topics, tokens, clock, codes: { required, through() {} } }) as unknown as SessionDeps
   const claim = { scheme: 'Token', secret: edge.token(uid) }
   expect(await whoClaims(deps([]), claim, '')).toMatchObject({ uid })
   expect(await whoClaims(deps(['email']), claim, '')).toMatchObject({ error: 'denied' })

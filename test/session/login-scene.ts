@@ -7,6 +7,7 @@ import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { checkSecret } from '../../src/session/check-secret.ts'
 import type { Person } from '../../src/session/check-secret.ts'
 import { Codes } from '../../src/session/codes.ts'
+import { forRequest } from '../../src/session/deadline.ts'
 import { Owed } from '../../src/session/owed.ts'
 import type { SessionDeps } from '../../src/session/session-deps.ts'
 import type { Session } from '../../src/session/session.ts'
@@ -50,11 +51,11 @@ function depsOf(w: World, onTheWay: (request: EntityRequest) => unknown, sent: (
   const order = async (name: string, request: EntityRequest) =>
     (await onTheWay(request)) === 'lost' ? new Unanswered('no-owner') : w.ask(name, request)
   const topics = { ask: order, order, debts: { isInDebt: () => false, charge() {} } } as never
-  // Time passes only for who looks at the clock, so whoever waits for a late fact soon gives up.
+  // Time passes only in pauses, and fast, so whoever waits for a late fact soon gives up.
   let passed = 0
-  const clock = { now: () => w.now, monotonic: () => (passed += 500) }
+  const clock = { now: () => w.now, monotonic: () => passed }
   const after = (ms: number, then: () => void) => {
-    if (ms < 100) queueMicrotask(then)
+    if (ms < 100) queueMicrotask(() => ((passed += 500), then()))
     return () => {}
   }
   /** The addresses to which codes went. */
@@ -112,7 +113,7 @@ export function nodeOf(
     change: (secret: string) => say(session, { scheme: 'basic', secret: base64(secret) }),
     prove: (resp: string) => say(session, { cred: [{ meth: 'email', resp }] }),
     logIn: (secret: string) =>
-      checkSecret(deps as unknown as SessionDeps, 'basic', Buffer.from(secret), ''),
+      checkSecret(forRequest(deps as unknown as SessionDeps), 'basic', Buffer.from(secret), ''),
     /** → the new password, or the refusal. */
     resets: {
       async code(password = 'hers again', sid = 'phone') {

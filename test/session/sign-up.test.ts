@@ -3,6 +3,7 @@ import { SignUpInvitations } from '../../src/admin/sign-up-invitations.ts'
 import { WorkDebts } from '../../src/edge/work-debts.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { noMetrics } from '../../src/ports.ts'
+import { forRequest } from '../../src/session/deadline.ts'
 import { defaultSessionOptions } from '../../src/session/session-options.ts'
 import type { SessionOptions } from '../../src/session/session-options.ts'
 import { invitationHash, SignUpPolicy } from '../../src/session/sign-up.ts'
@@ -230,7 +231,10 @@ test('sign-ups of an address in debt wait for 2 s, 512 at most, and those that h
   const debts = new WorkDebts({ clock: time, timers: time, metrics: noMetrics, pressure })
   const policy = new SignUpPolicy(defaultSessionOptions, new MemoryTopics(debts))
   const pay = (address: string): Promise<boolean> =>
-    policy.pay({ address, isAnonymous: true, isByRoot: false, credentials: [] }, { timers: time })
+    policy.pay(
+      { address, isAnonymous: true, isByRoot: false, credentials: [] },
+      forRequest({ clock: time, timers: time } as never),
+    )
   pressure.all = { isLate: true, isWaitedFor: true }
   time.advance(1_000)
   debts.charge('sign-ups flood', 250)

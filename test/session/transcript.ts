@@ -185,7 +185,7 @@ class Play {
     const player = this.#connect(name)
     const { tokens, topics, clock } = player.client.session.deps
     const uid = await this.#account(user)
-    const asked = topics.ask(uid, { kind: 'card' })
+    const asked = topics.ask(uid, { kind: 'card' }, clock.monotonic() + 4_000)
     await this.#settle(settleMs)
     const { serial } = (await asked) as UserCard
     const expires = clock.now() + 86_400_000

@@ -9,6 +9,7 @@ import { limits, MemoryShare } from '../../src/limits.ts'
 import { Partition } from '../../src/partition/partition.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { tellDevice } from '../../src/session/devices.ts'
+import { forRequest } from '../../src/session/deadline.ts'
 import { personOf } from '../../src/session/login-providers.ts'
 import { maxOwed } from '../../src/session/owed.ts'
 import { refusal, type Refusal } from '../../src/session/refusal.ts'
@@ -255,9 +256,7 @@ async function withInvitation() {
   const credentials = [{ meth: 'invite', val: 'code' }]
   const request = { address: '', isAnonymous: false, isByRoot: false, credentials }
   const take = (n: number) =>
-    it.settled(
-      policy.take(request, userIdFromHalves(2, n), world.time.monotonic() + 4_000, edge.deps),
-    )
+    it.settled(policy.take(request, userIdFromHalves(2, n), forRequest(edge.deps)))
   return { ...it, world, take }
 }
 
@@ -291,7 +290,7 @@ test.for(['its provider refuses the link', 'it is made too late'])(
     const link = () => new Promise<Refusal>((answer) => (refuse = () => answer(refusal('denied'))))
     const raft = world.groupOf(uid)
     raft.commits = how !== 'it is made too late'
-    const login = personOf(deps, { isDisabled: false, profile: {}, link })
+    const login = personOf(forRequest(deps), { isDisabled: false, profile: {}, link })
     await world.settle(limits.requestDeadlineMs + 100)
     raft.commits = true
     raft.commit()

@@ -11,7 +11,6 @@ import {
   cardAfter,
   cardOf,
   cardSoon,
-  deadlineOf,
   hasOtherLogin,
   isLoginRecord,
   loginKey,
@@ -23,6 +22,8 @@ import {
 } from '../accounts.ts'
 import { askerOf } from '../addressing.ts'
 import { cures } from '../cures.ts'
+import { forRequest, inTime } from '../deadline.ts'
+import type { RequestDeps } from '../deadline.ts'
 import type { Extra, VerbHandler } from '../dispatch.ts'
 import { describe, newAccountOf } from '../new-account.ts'
 import { isRefusal, malformed, policyRefusal, refusal } from '../refusal.ts'
@@ -31,7 +32,7 @@ import { resetPassword } from '../reset-password.ts'
 import { credential, desc, flag, list, shape, text } from '../schema.ts'
 import type { CredBody, DescBody, Maybe } from '../schema.ts'
 import { faultOfLogin, faultOfPassword, loginAndPassword, secretOf } from '../secret.ts'
-import { inTime, minted } from '../session-deps.ts'
+import { minted } from '../session-deps.ts'
 import type { SignUpRequest } from '../sign-up.ts'
 import type { Session } from '../session.ts'
 
@@ -84,17 +85,18 @@ export const acc: VerbHandler = {
     const id = body.id ?? undefined
     const against = refusalOf(session, body)
     if (against !== null) return against
-    if (isNew(body)) return create(session, id, body, extra)
-    if (body.tmpscheme) return reset(session, id, body)
+    const deps = forRequest(session.deps)
+    if (isNew(body)) return create(deps, session, id, body, extra)
+    if (body.tmpscheme) return reset(deps, session, id, body)
     const from = askerOf(session, extra)
     if (isRefusal(from)) return from
     const uid = body.user ? parseUserId(body.user) : from.uid
     if (uid === null) return malformed('user is an id as usr…, or new')
     if (uid !== from.uid && from.level !== 'root') return refusal('denied')
     const isOwn = uid === session.uid && from.uid === session.uid
-    if (!isOwn || body.status || body.authlevel) return administerAccount(session, uid, body)
-    if (body.scheme?.toLowerCase() === 'basic') return changePassword(session, id, body)
-    if (!body.scheme && body.cred?.length) return addCredentials(session, id, body)
+    if (!isOwn || body.status || body.authlevel) return administerAccount(deps, session, uid, body)
+    if (body.scheme?.toLowerCase() === 'basic') return changePassword(deps, session, id, body)
+    if (!body.scheme && body.cred?.length) return addCredentials(deps, session, id, body)
     return malformed('only the login and password can change: scheme basic') // others have no secret that could change
   },
 }
@@ -119,22 +121,24 @@ function refusalOf(session: Session, body: AccBody): Refusal | null {
 
 /** A forgotten password: somebody proves by a code who they are. */
 async function reset(
+  deps: RequestDeps,
   session: Session,
   id: string | undefined,
   body: AccBody,
 ): Promise<Refusal | void> {
-  const why = await resetPassword(session, body.tmpsecret, body.secret)
+  const why = await resetPassword(deps, session, body.tmpsecret, body.secret)
   if (why !== null) return why
   session.reply(id, undefined, 200, 'ok')
 }
 
 /** Sends a code to each address (protocol.md 8.6). */
 async function addCredentials(
+  deps: RequestDeps,
   session: Session,
   id: string | undefined,
   { cred }: AccBody,
 ): Promise<Refusal | void> {
-  const { codes } = session.deps
+  const { codes } = deps
   for (const one of cred ?? []) {
     const why = await codes?.set(session, one ?? {}, session.lang)
     if (why !== null) return why ?? malformed('no codes are sent here, so no address can be proved')
@@ -147,12 +151,12 @@ function isNew(body: AccBody): boolean {
 }
 
 async function create(
+  deps: RequestDeps,
   session: Session,
   id: string | undefined,
   body: AccBody,
   extra: Extra,
 ): Promise<Refusal | void> {
-  const { deps } = session
   const isBasic = (body.scheme ?? '').toLowerCase() === 'basic'
   const secret = isBasic ? basicSecret(session, body) : { login: '', password: '' }
   if (isRefusal(secret)) return secret
@@ -163,16 +167,15 @@ async function create(
     isByRoot: session.level === 'root',
     credentials: body.cred ?? [],
   }
-  const until = deadlineOf(deps)
   const against = request.isByRoot
-    ? await refuseRevoked(session)
+    ? await refuseRevoked(deps, session)
     : deps.signUp.refuses(request, deps.clock.monotonic())
   if (against !== null) return against
   if (!(await deps.signUp.pay(request, deps))) return refusal('queue-full')
   const level: AuthLevel = isBasic ? 'auth' : 'anon'
   const uid = minted(() => deps.mint.user(), deps.logger)
   if (uid === null) return refusal('no-id')
-  const uninvited = await deps.signUp.refuseUninvited(request, { uid, login }, until)
+  const uninvited = await deps.signUp.refuseUninvited(request, { uid, login }, deps)
   if (uninvited !== null) return uninvited
   const addresses = isBasic ? (deps.codes?.given(body.cred ?? [], request.isByRoot) ?? []) : []
   if (isRefusal(addresses)) return addresses
@@ -181,24 +184,23 @@ async function create(
   const account = newAccountOf(body, who, deps.options, extra)
   if (isRefusal(account)) return account
   const by = request.isByRoot ? { admin: session.uid } : {}
-  const made = await make(session, request, { ...account, ...by }, password, until)
+  const made = await make(deps, session, request, { ...account, ...by }, password)
   if (isRefusal(made)) return made
   if (addresses.length > 0) sendCodes(session, made.uid, addresses)
-  if (body.login === true) return admitNew(session, id, made, until)
+  if (body.login === true) return admitNew(deps, session, id, made)
   const params = { user: made.uid, authlvl: level, desc: describe(made) }
   session.reply(id, undefined, 201, 'created', params)
 }
 
 /** Makes the account. If this is a repetition, the answer is the account that was made before. */
 async function make(
+  deps: RequestDeps,
   session: Session,
   request: SignUpRequest,
   account: NewAccount,
   password: string,
-  until: number,
 ): Promise<MadeAccount | Refusal> {
-  const { deps, address } = session
-  const before = await madeBefore(session, account, password, until)
+  const before = await madeBefore(deps, session, account, password)
   if (before !== null && isRefusal(before)) return before
   // Only now: an invitation that is used up has let anybody come this far who knows a login name that was made with it.
   const held = await deps.codes?.refuseTaken(account.addresses ?? [], (before ?? account).uid)
@@ -206,19 +208,19 @@ async function make(
   if (before !== null) return before
   const { uid, login } = account
   // Hashing is expensive and many names are taken, so it comes behind the look. It takes long, so it comes before the invitation.
-  const secret = login === undefined ? '' : await passwordToStore(deps, password, address, until)
+  const secret = login === undefined ? '' : await passwordToStore(deps, password, session.address)
   if (secret === undefined) return refusal('queue-full') // nothing was changed yet
-  const giveBack = await deps.signUp.take(request, uid, until, deps)
+  const giveBack = await deps.signUp.take(request, uid, deps)
   if (typeof giveBack === 'object') return giveBack
   const claim = { kind: 'login-create', account, secret, key: uid } as const
   const answer =
     login === undefined
-      ? await deps.topics.order(uid, { kind: 'account-create', account }, until)
-      : await deps.topics.order(loginKey(login), claim, until)
+      ? await deps.topics.order(uid, { kind: 'account-create', account })
+      : await deps.topics.order(loginKey(login), claim)
   // Where nobody knows whether there is an account now, the invitation stays used.
   if (answer !== 'ok' && !mayBeDone(answer)) giveBack()
   if (answer instanceof Unanswered) return refusal(answer.why)
-  if (answer !== 'ok') return (await madeBefore(session, account, password, until)) ?? taken
+  if (answer !== 'ok') return (await madeBefore(deps, session, account, password)) ?? taken
   deps.metrics.accounts.add()
   return account
 }
@@ -228,33 +230,33 @@ async function make(
  * that has just begun is the one who made it. Null: the login name is free.
  */
 async function madeBefore(
+  deps: RequestDeps,
   session: Session,
   account: NewAccount,
   password: string,
-  until: number,
 ): Promise<MadeAccount | Refusal | null> {
-  const { deps, address } = session
+  const { address } = session
   const { login, at } = account
   if (login === undefined) return null
-  const known = await deps.topics.ask(loginKey(login), { kind: 'login-find' }, until)
+  const known = await deps.topics.ask(loginKey(login), { kind: 'login-find' })
   if (known === undefined) return refusal('no-owner') // nothing was changed yet
-  if (!isLoginRecord(known) || (await isFreed(session, known.uid, until))) return null
-  const card = await cardSoon(deps, known.uid, until - checkingMs, until)
+  if (!isLoginRecord(known) || (await isFreed(deps, known.uid))) return null
+  const card = await cardSoon(deps, known.uid, checkingMs)
   if (card && (card.state !== 'ok' || at - card.created > repeatedWithinMs)) return taken
   if (hasOtherLogin(card, login)) return taken
   const checked = deps.passwords.check({ address, login, password }, known.secret)
-  const isRight = (await inTime(deps, until - deps.clock.monotonic(), checked)) ?? 'queue-full'
+  const isRight = (await inTime(deps, checked)) ?? 'queue-full'
   if (typeof isRight === 'string') return refusal(isRight)
   if (!isRight) return taken
   if (!card) return refusal('no-owner') // their account is late, and a 409 would be final
-  const refused = await refuseOldPassword(deps, login, known, taken, until)
+  const refused = await refuseOldPassword(deps, login, known, taken)
   return refused ?? { ...account, uid: known.uid, at: card.created, serial: card.serial }
 }
 
 /** The account appears a moment after the answer. It knows its addresses, so a later login sends a code that is refused now. */
 function sendCodes({ deps, lang }: Session, uid: UserId, addresses: readonly Proved[]): void {
   const work = async (): Promise<void> => {
-    if (!(await cardSoon(deps, uid))) return
+    if (!(await cardSoon(forRequest(deps), uid, 0))) return
     for (const address of addresses) await deps.codes?.begin(uid, address, lang)
   }
   deps.owed.until(work(), { request: 'code-create', entity: uid }).catch((error: unknown) => {
@@ -263,22 +265,21 @@ function sendCodes({ deps, lang }: Session, uid: UserId, addresses: readonly Pro
 }
 
 /** Whoever never proved the address that is required here does not keep a login name for ever. */
-async function isFreed({ deps }: Session, holder: UserId, until: number): Promise<boolean> {
+async function isFreed(deps: RequestDeps, holder: UserId): Promise<boolean> {
   const required = deps.codes?.required ?? []
   if (required.length === 0) return false
-  return (await deps.topics.order(holder, { kind: 'expire', required }, until)) === true
+  return (await deps.topics.order(holder, { kind: 'expire', required })) === true
 }
 
 /** Logs the new user in. The account appears a moment after its name was claimed. */
 async function admitNew(
+  deps: RequestDeps,
   session: Session,
   id: string | undefined,
   account: MadeAccount,
-  until: number,
 ): Promise<Refusal | void> {
-  const { deps } = session
   const { login = '' } = account
-  const card = await cardSoon(deps, account.uid, until, until)
+  const card = await cardSoon(deps, account.uid, 0)
   if (!card) return refusal('no-answer') // the account is there, or will be
   const { uid, level, serial = firstSerial } = account
   // A program that hears of new accounts may have suspended this one already.
@@ -300,11 +301,12 @@ async function admitNew(
  * all other sessions and all tokens are void everywhere. It holds a new token for this session.
  */
 async function changePassword(
+  deps: RequestDeps,
   session: Session,
   id: string | undefined,
   body: AccBody,
 ): Promise<Refusal | void> {
-  const { deps, uid, level, serial } = session
+  const { uid, level, serial } = session
   const parts = secretParts(body)
   if (parts === null) return cures.notBasic
   if (session.login === '') return noLogin
@@ -315,8 +317,7 @@ async function changePassword(
     (isMove ? faultOfLogin(login, minLoginLength) : null) ??
     faultOfPassword(parts.password, minPasswordLength)
   if (fault !== null) return policyRefusal(fault, { what: 'auth' })
-  const until = deadlineOf(deps)
-  const secret = await passwordToStore(deps, parts.password, session.address, until)
+  const secret = await passwordToStore(deps, parts.password, session.address)
   if (secret === undefined) return refusal('queue-full')
   // A session that was revoked, and does not know it yet, must not take over the account.
   const card = await cardOf(deps, uid)
@@ -327,22 +328,22 @@ async function changePassword(
   if (hasOtherLogin(card, session.login)) {
     // An earlier change of this session got no answer in time, and has happened since.
     session.login = card.login ?? ''
-    return changePassword(session, id, body)
+    return changePassword(deps, session, id, body)
   }
   const kind = isMove ? 'login-move' : 'login-change'
   // An owner of 0.3.0 would free the name in whatever epoch it is taken back.
   const epoch = isMove && card.login !== undefined ? { epoch: serial + 1 } : {}
   const order = { kind, uid, level, serial, secret, by: session.sid, ...epoch } as const
-  const answer = await deps.topics.order(loginKey(login), order, until)
+  const answer = await deps.topics.order(loginKey(login), order)
   if (answer instanceof Unanswered) return refusal(answer.why)
   if (answer === 'stale') return refusal('no-owner') // an earlier change is on its way to the account
   if (answer !== 'ok') return answer === 'taken' ? taken : refusal('denied')
-  const after = await cardAfter(deps, uid, serial, until)
+  const after = await cardAfter(deps, uid, serial)
   if (after === undefined) return refusal('no-answer')
   // Somebody else has raised the serial, so this session is revoked and gets no token.
   if (hasOtherLogin(after, login)) return refusal('denied')
   // The serial may be that of a reset. Then the password is not this one any more.
-  const lost = await refuseOldPassword(deps, login, { secret }, refusal('denied'), until)
+  const lost = await refuseOldPassword(deps, login, { secret }, refusal('denied'))
   if (lost !== null) return lost.error === 'denied' ? lost : refusal('no-answer')
   session.login = login
   const who = { uid, level, login, serial: after.serial }

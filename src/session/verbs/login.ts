@@ -1,17 +1,17 @@
 import type { Json } from '../../chat/command.ts'
 import { errors } from '../../errors.ts'
-import { limits } from '../../limits.ts'
 import { admission, stillUnproved } from '../accounts.ts'
 import { checkSecret, isLoginScheme } from '../check-secret.ts'
 import type { Person } from '../check-secret.ts'
 import { cures } from '../cures.ts'
+import { forRequest, inTime } from '../deadline.ts'
+import type { RequestDeps } from '../deadline.ts'
 import { isRefusal, refusal } from '../refusal.ts'
 import type { Refusal } from '../refusal.ts'
 import { credential, list, shape, text } from '../schema.ts'
 import type { CredBody, Maybe } from '../schema.ts'
 import type { VerbHandler } from '../dispatch.ts'
 import { secretOf } from '../secret.ts'
-import { inTime } from '../session-deps.ts'
 import type { Session } from '../session.ts'
 
 interface LoginBody {
@@ -49,37 +49,38 @@ async function logIn(
   scheme: string,
   secret: Buffer,
 ): Promise<Refusal | undefined> {
-  // Whoever logs in too late has been told that they did not, and would be refused when they try again.
-  const checked = checkSecret(session.deps, scheme, secret, session.address)
-  const found =
-    (await inTime(session.deps, limits.requestDeadlineMs, checked)) ?? refusal('queue-full')
+  const deps = forRequest(session.deps)
+  const found = await checkSecret(deps, scheme, secret, session.address)
   if (isRefusal(found)) return counted(session, found)
-  const missing = await unprovedAfter(session, found, cred ?? [])
+  const missing = await unprovedAfter(deps, session, found, cred ?? [])
   if (missing.cred.length > 0) {
-    const params = { ...admission(session.deps, found), ...missing }
+    const params = { ...admission(deps, found), ...missing }
     session.awaitsCode()
     session.reply(id ?? undefined, undefined, 300, 'validate credentials', params)
     return undefined
   }
   if (!session.identified(found)) return counted(session, refusal('auth-failed'))
-  session.deps.metrics.loginOk.add()
-  session.reply(id ?? undefined, undefined, 200, 'ok', admission(session.deps, found))
+  deps.metrics.loginOk.add()
+  session.reply(id ?? undefined, undefined, 200, 'ok', admission(deps, found))
   return undefined
 }
 
 /** What the user still has to prove, after the codes that came with the login; and which of these was refused, and why. */
 async function unprovedAfter(
-  { deps, lang }: Session,
+  deps: RequestDeps,
+  { lang }: Session,
   who: Person,
   answers: readonly Maybe<CredBody>[],
 ): Promise<{ cred: string[]; what?: string; reason?: Json }> {
+  const { codes } = deps.unhurried // a code that is stored must be sent, and after a late proof the next login succeeds
+  if (codes === null) return { cred: [] }
   const cred: string[] = []
   let refused = {}
   for (const meth of stillUnproved(deps, who)) {
     const code = answers.find((it) => it?.meth === meth)?.resp
-    const why = await (code
-      ? deps.codes?.confirm(who, meth, code)
-      : deps.codes?.again(who.uid, meth, lang))
+    const work = code ? codes.confirm(who, meth, code) : codes.again(who.uid, meth, lang)
+    const said = await inTime<Refusal | null | void>(deps, work)
+    const why = code && said === undefined ? refusal('no-answer') : said
     if (why !== null) cred.push(meth)
     if (why) refused = { what: meth, reason: why.params?.['reason'] ?? errors[why.error].says }
   }

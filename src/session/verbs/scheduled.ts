@@ -9,6 +9,7 @@ import { Unanswered } from '../../edge/topics.ts'
 import { work } from '../../edge/work-debts.ts'
 import { clientTopicName, kindOf } from '../../ids/topic-name.ts'
 import type { Address } from '../addressing.ts'
+import { forRequest } from '../deadline.ts'
 import { timeOf } from '../get-query.ts'
 import { malformed, refusal } from '../refusal.ts'
 import type { Refusal } from '../refusal.ts'
@@ -81,8 +82,8 @@ export async function deleteScheduled(
 ): Promise<Refusal | void> {
   const which = extra?.scheduled ?? ''
   if (which === '') return malformed('say in extra.scheduled which message, by its id')
-  const { topics } = session.deps
-  if (!topics.isSure(session.sid)) return refusal('no-owner')
+  if (!session.deps.topics.isSure(session.sid)) return refusal('no-owner')
+  const { topics } = forRequest(session.deps)
   const answer = await topics.order(topic, { kind: 'unschedule', uid, id: which })
   if (answer instanceof Unanswered) return refusal(answer.why)
   if (answer !== true) return refusal('not-found')

@@ -3,6 +3,7 @@ import { kindOf } from '../../ids/topic-name.ts'
 import { parseUserId } from '../../ids/user-id.ts'
 import { addressOf } from '../addressing.ts'
 import type { Address } from '../addressing.ts'
+import { forRequest } from '../deadline.ts'
 import type { VerbHandler } from '../dispatch.ts'
 import { isRefusal, malformed, refusal } from '../refusal.ts'
 import type { Refusal } from '../refusal.ts'
@@ -56,10 +57,10 @@ async function setCredential(
 ): Promise<Refusal | void> {
   if (Object.keys(command).length > 1) session.request(address, body, command)
   if (kindOf(address.topic) !== 'me') return undefined
-  const { codes, topics } = session.deps
+  const { topics } = session.deps
   const isOwn = address.from === session && topics.isAttached(session.sid, address.topic)
   if (!isOwn) return refusal('denied')
-  const why = await codes?.set(session, body.cred ?? {}, session.lang)
+  const why = await forRequest(session.deps).codes?.set(session, body.cred ?? {}, session.lang)
   if (why !== null) return why ?? malformed('no codes are sent here, so no address can be proved')
   session.reply(body.id ?? undefined, body.topic ?? undefined, 200, 'ok')
 }
