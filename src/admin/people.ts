@@ -202,7 +202,9 @@ export class People {
     if (login !== before && faultOfLogin(login, 2) !== null) return refusalOf('bad-login', login)
     const password = randomPassword()
     const secret = await this.#deps.hash(password)
-    const order = { uid, secret, by: '', admin: by }
+    const card = await orderFrom(topics, uid, { kind: 'card' })
+    if (!card.ok) return card
+    const order = { uid, secret, by: '', admin: by, serial: (card.value as UserCard).serial }
     const changed =
       login === before
         ? await orderFrom(topics, loginKey(login), { kind: 'login-change', ...order })
@@ -216,10 +218,7 @@ export class People {
   }
 
   /** Null: the name leads to the account, and the account has it. */
-  async #giveLogin(
-    login: string,
-    order: { uid: UserId; secret: string; by: string; admin: string },
-  ) {
+  async #giveLogin(login: string, order: { uid: UserId; secret: string; by: string }) {
     const { topics } = this.#deps
     const card = await orderFrom(topics, order.uid, { kind: 'card' })
     if (!card.ok) return card

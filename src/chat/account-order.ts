@@ -18,8 +18,8 @@ export type AccountOrder =
       readonly kind: 'revoke'
       readonly by: SessionId
       readonly admin?: string
-      /** The answer is the card, as it is then. Owners up to 0.3.30 ignore it. */
-      readonly withCard?: true
+      /** A reset asks. Its code ends now, because the news of its password may be late. The answer is the card. Owners up to 0.3.30 ignore it. */
+      readonly endsReset?: true
     })
   /**
    * User: suspends or restores the account, for root. → true | false (it was so already) | null (no

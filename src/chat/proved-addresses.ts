@@ -60,6 +60,8 @@ export interface RightCode {
   readonly level: AuthLevel
   /** In which a unique name for the address must be claimed. */
   readonly epoch: number
+  /** That of the account. Owners up to 0.3.30 name none. */
+  readonly serial?: number
 }
 
 /** The last code that was sent for one purpose by one method. Only its hash is stored. */

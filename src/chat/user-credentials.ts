@@ -38,8 +38,8 @@ export function answerCode(
     case 'code-check': {
       const checked = credentials.check(ask, now)
       if (typeof checked === 'string') return respond(checked)
-      const { login = '', level, epoch = 0 } = account
-      return respond({ ...checked, login, level, epoch })
+      const { login = '', level, serial, epoch = 0 } = account
+      return respond({ ...checked, login, level, serial, epoch })
     }
   }
 }

@@ -117,10 +117,8 @@ export class User implements Entity {
         if (account?.erased === true) return respond(erasedEpoch)
         return respond(aliasOrEnd(ask.tag, row, () => this.#record.touchAccount()))
       }
-      case 'revoke': {
-        const result = administer(this.name, this.#record, ask, env)
-        return ask.withCard ? { ...result, response: this.#card() } : result
-      }
+      case 'revoke':
+        return this.#revoke(ask, env)
       case 'set-state':
       case 'set-level':
       case 'close':
@@ -195,6 +193,13 @@ export class User implements Entity {
       return { ...respond(null, outbox), revoked: revoke(this.name, this.#record, account, by) }
     }
     return respond(null)
+  }
+
+  #revoke(ask: Extract<EntityRequest, { kind: 'revoke' }>, env: Env): EntityResult {
+    const result = administer(this.name, this.#record, ask, env)
+    if (!ask.endsReset) return result
+    this.#record.credentials.endResets()
+    return { ...result, response: this.#card() }
   }
 
   takeWrites(): readonly Write[] {

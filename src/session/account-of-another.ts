@@ -80,7 +80,7 @@ async function setPassword(
   const { login } = card
   if (!login) return withoutLogin
   if (said.login !== '' && said.login !== login) return notOffered
-  const change = { uid, login, secret, admin: session.uid }
+  const change = { uid, login, secret, serial: card.serial, admin: session.uid }
   const why = await replacePassword(deps, change, nameOfAnother)
   if (why !== null) return why
   session.reply(body.id ?? undefined, undefined, 200, 'ok')

@@ -73,7 +73,7 @@ export async function endLogins(
   { uid, login, secret }: { uid: UserId; login: string; secret: string },
 ): Promise<string | false | null> {
   for (let round = 0; round < maxResetRounds; round++) {
-    const revoked = await topics.order(uid, { kind: 'revoke', by: '', withCard: true })
+    const revoked = await topics.order(uid, { kind: 'revoke', by: '', endsReset: true })
     const card = typeof revoked === 'number' ? await topics.order(uid, { kind: 'card' }) : revoked
     if (card instanceof Unanswered || !isCard(card)) return null
     const name = card.login ?? login

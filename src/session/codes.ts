@@ -2,7 +2,7 @@ import { createHash, randomInt } from 'node:crypto'
 import type { EntityResponse } from '../chat/ask.ts'
 import { maxProved } from '../chat/proved-addresses.ts'
 import type { CodePurpose, Proved, RightCode } from '../chat/proved-addresses.ts'
-import type { AuthLevel, SessionId } from '../chat/command.ts'
+import type { SessionId } from '../chat/command.ts'
 import { Unanswered } from '../edge/topics.ts'
 import type { Topics } from '../edge/topics.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
@@ -230,10 +230,7 @@ export class Codes {
    * The user of an address who answers with the code for a new password: `code:method:address`. Two resets at once would
    * set their passwords by turns, so other sessions than `by` are refused for a while.
    */
-  async whoResets(
-    text: string,
-    by: SessionId,
-  ): Promise<{ uid: UserId; login: string; level: AuthLevel } | Refusal> {
+  async whoResets(text: string, by: SessionId): Promise<(RightCode & { uid: UserId }) | Refusal> {
     const [code = '', meth = '', ...rest] = text.split(':')
     const isOffered = this.#deps.sender.methods.includes(meth)
     const address = isOffered ? normalAddress(meth, rest.join(':')) : null
@@ -246,7 +243,7 @@ export class Codes {
     if (isRefusal(right)) {
       return right.error === 'no-owner' ? right : refusal('auth-failed', { what: 'auth' })
     }
-    return { uid, login: right.login, level: right.level }
+    return { ...right, uid }
   }
 
   async #check(

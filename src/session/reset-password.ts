@@ -1,7 +1,7 @@
 import { Unanswered } from '../edge/topics.ts'
 import type { Topics } from '../edge/topics.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { endLogins, loginKey, passwordToStore } from './accounts.ts'
+import { cardOf, endLogins, loginKey, passwordToStore } from './accounts.ts'
 import { inTime } from './deadline.ts'
 import type { RequestDeps } from './deadline.ts'
 import { isRefusal, malformed, policyRefusal, refusal } from './refusal.ts'
@@ -13,6 +13,8 @@ interface Reset {
   readonly uid: UserId
   readonly login: string
   readonly secret: string
+  /** That of the account when the reset was allowed. If another reset ends before this one arrives, the name refuses it. */
+  readonly serial: number | undefined
   /** Who does it, for the audit log. */
   readonly admin?: UserId
 }
@@ -45,8 +47,9 @@ export async function resetPassword(
   if (hashed === undefined) return refusal('queue-full')
   const who = await codes.whoResets(text.toString('utf8'), session.sid)
   if (isRefusal(who)) return who
-  if (parts.login !== '' && parts.login !== who.login) return failed
-  return replacePassword(deps, { uid: who.uid, login: who.login, secret: hashed }, failed)
+  const { uid, login, serial } = who
+  if (parts.login !== '' && parts.login !== login) return failed
+  return replacePassword(deps, { uid, login, serial, secret: hashed }, failed)
 }
 
 /**
@@ -64,11 +67,15 @@ export async function replacePassword(
 }
 
 async function replace(
-  topics: Pick<Topics, 'order'>,
-  { login, ...change }: Reset,
+  topics: Pick<Topics, 'ask' | 'order'>,
+  { login, serial, ...change }: Reset,
   notTheirs: Refusal,
 ): Promise<Refusal | null> {
-  const changed = await topics.order(loginKey(login), { kind: 'login-change', ...change, by: '' })
+  const order = { kind: 'login-change', ...change, by: '' } as const
+  let changed = await topics.order(loginKey(login), serial ? { ...order, serial } : order)
+  // With the same serial no reset has come in between. A rescue has set the account back behind its name.
+  if (changed === 'denied' && (await cardOf({ topics }, change.uid))?.serial === serial)
+    changed = await topics.order(loginKey(login), order)
   if (changed instanceof Unanswered) return refusal(changed.why)
   if (changed !== 'ok') return notTheirs
   const name = await endLogins(topics, { ...change, login })

@@ -32,6 +32,7 @@ test('five codes in an hour, each good for a day and three wrong answers', () =>
     val: 'd@example.org',
     login: 'dora',
     level: 'auth',
+    serial: 1,
     epoch: 0,
   })
   world.now += hour

@@ -147,7 +147,7 @@ test.for([
 ] as const)('a login %s that takes too long succeeds when it is repeated', async ([how, code]) => {
   const s = await scene()
   const { providers, timers } = s.edge.deps
-  const { check } = providers!
+  const check = providers!.check.bind(providers)
   providers!.check = (...said) =>
     new Promise((done) => timers.after(2_500, () => done(check(...said))))
   const ask = requests[`login ${how}`]

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { AccountFacts } from '../../src/chat/admin-views.ts'
+import type { EntityRequest } from '../../src/chat/ask.ts'
 import { auditName } from '../../src/chat/audit.ts'
 import { codeHeldMs } from '../../src/chat/proved-addresses.ts'
 import { isRefusal } from '../../src/session/refusal.ts'
@@ -95,10 +96,11 @@ test.each(cases)('a reset by %s holds against a thief who %s, in any order', asy
 })
 
 test('of two resets that take turns, one holds and the other is refused', async () => {
-  for (let lead = 0; lead < 3; lead++) {
+  for (let lead = 1; lead < 4; lead++) {
     const w = await annasWorld()
     const byCode = stepwise(w, ({ resets }) => resets.code())
     const byAdmin = stepwise(w, ({ resets }) => resets.administrator())
+    await byAdmin.steps(2) // these only read
     await byCode.steps(lead)
     while ((await byCode.steps(1)) && (await byAdmin.steps(1)));
     const answers = [await byCode.end(), await byAdmin.end()]
@@ -164,9 +166,43 @@ test.each([
   let cards = 0
   const { resets } = nodeOf(w, (request) => {
     if (request.kind === 'card') cards++
-    if (reads > 0) Reflect.deleteProperty(request, 'withCard')
+    if (reads > 0) Reflect.deleteProperty(request, 'endsReset')
   })
   expect(await resets.code()).toBe('hers again')
   expect(cards).toBe(reads)
   expect(w.ask('nam:basic:anna', { kind: 'login-find' })).toMatchObject({ epoch: cardIn(w).serial })
 })
+
+test('a code ends with its reset, also while the account has not heard of the password', async () => {
+  const w = await annasWorld()
+  w.late.add(anna)
+  expect(await nodeOf(w).resets.code('hers again')).toBe('hers again')
+  w.now += codeHeldMs
+  const again = await nodeOf(w).resets.code('of the thief', 'laptop')
+  expect(again).toMatchObject({ error: 'auth-failed' })
+})
+
+test.each(['code', 'root', 'administrator'] as const)(
+  'a reset by %s that is held up does not undo a later one',
+  async (way) => {
+    const w = await annasWorld()
+    addRoot(w)
+    const held: EntityRequest[] = []
+    const { resets } = nodeOf(w, (it) => it.kind === 'login-change' && held.push(it) && 'lost')
+    expect(await resets[way]()).toHaveProperty('error')
+    expect(await nodeOf(w).resets.code('the later one')).toBe('the later one')
+    w.ask('nam:basic:anna', held[0]!)
+    expect(passwordIn(w, 'anna')).toBe('the later one')
+  },
+)
+
+test.each(['code', 'root', 'administrator'] as const)(
+  'a reset by %s works for an account that a rescue has set back behind its name',
+  async (way) => {
+    const w = await annasWorld()
+    addRoot(w)
+    w.ask('nam:basic:anna', { kind: 'login-change', uid: anna, secret: 'first', by: '', epoch: 9 })
+    expect(await nodeOf(w).resets[way]()).toBe(passwordIn(w, 'anna'))
+    expect(await nodeOf(w).logIn(`anna:${passwordIn(w, 'anna')}`)).toMatchObject({ uid: anna })
+  },
+)
