@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { calls } from './drawn-calls.ts'
+import { codes } from './drawn-codes.ts'
 import { deletions } from './drawn-deletions.ts'
 import { events } from './drawn-events.ts'
 import { fates } from './drawn-fates.ts'
@@ -19,11 +20,12 @@ import { protocols } from './drawn-protocols.ts'
 import { verdicts } from './drawn-verdicts.ts'
 
 /** `CHAOS_SEEDS=a-b` plays other seeds. With even ones the clocks of the nodes differ. With 2 and 3 of each four, nodes die. */
-const [first = 1, last = 4] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
+const [first = 1, last] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
 
 test.for(
   Object.entries({
     calls,
+    codes,
     deletions,
     events,
     fates,
@@ -43,7 +45,8 @@ test.for(
     verdicts,
   }),
 )('in any order of links all ends well: %s', { timeout: 600_000 }, async ([, story]) => {
-  for (let seed = first; seed <= last; seed++) {
+  const usual = story === codes ? 2 : 4 // each of its rounds makes new accounts
+  for (let seed = first; seed <= (last ?? usual); seed++) {
     const faults = { isSkewed: seed % 2 === 0, isMortal: seed % 4 >= 2 }
     expect(await playDrawn(story, seed, faults), `seed ${seed}`).toEqual([])
   }
