@@ -7,7 +7,7 @@
   /**
    * @typedef {{ producer: string, n: number }} Key
    * @typedef {{ topic: string, seq?: number, _key?: Key, head?: { webrtc?: string }, _cancelled?: boolean,
-   *   _refused?: boolean }} Message
+   *   _tried?: boolean, _refused?: boolean }} Message
    */
   const { flotilla, tinode: sdk } = /** @type {any} */ (window)
   const { Tinode } = sdk
@@ -21,6 +21,8 @@
   const refusing = [400, 403, 404, 405, 413, 422]
   /** Pauses before a message is sent again, each twice the one before, ms. */
   const [firstPauseMs, longestPauseMs] = [250, 8_000]
+  /** Messages of a chat that are under way at once. A node stores them one by one, and refuses those that have waited for 2 s. */
+  const maxPerRound = 16
 
   /** How far the server's clock is ahead of this device's, ms. Clocks of phones may be wrong. */
   let aheadMs = 0
@@ -58,16 +60,30 @@
     return Object.assign(createMessage.call(this, topic, ...args), { _key: nextKey(topic) })
   }
 
-  /** Keys under which something was sent already. @type {WeakSet<Key>} */
-  const attempted = new WeakSet()
   /**
-   * By topic, what has no answer yet, the earliest first. `isHeld`: it waits to be sent again, so later ones wait for it.
-   * @typedef {{ isHeld: boolean, end: Promise<unknown> }} Attempt @type {Map<string, Attempt[]>}
+   * Messages of a chat that go together, when `before` tells that all earlier ones have ended. So nothing is on its way that could
+   * overtake those that a node refuses together. `isHeld`: one of them has to go again, so no new one joins.
+   * @typedef {{ before?: Promise<unknown>, ends: Promise<unknown>[], open: number, isHeld: boolean }} Round
    */
-  const open = new Map()
+  /** By topic, the latest round, until it has ended. @type {Map<string, Round>} */
+  const rounds = new Map()
 
-  /** Messages between two attempts. People can take them back. @type {WeakSet<Message>} */
+  /** @param {string} topic @returns {Round} */
+  const roundFor = (topic) => {
+    const last = rounds.get(topic)
+    if (last && !last.isHeld && last.ends.length < maxPerRound) return last
+    const round = { before: last && Promise.allSettled(last.ends), ends: [], open: 0, isHeld: false }
+    rounds.set(topic, round)
+    return round
+  }
+
+  /** Messages that wait for their round, or for their next attempt. People can take them back. @type {WeakSet<Message>} */
   const held = new WeakSet()
+
+  /** So a later page knows what has become of a message. @param {any} tinode @param {Message} message */
+  const keep = (tinode, message) => {
+    if (message.seq !== undefined && !message._cancelled) tinode._db.addMessage(message)
+  }
 
   /** So would a key that is of no use. Who has just left the chat gets 409, too, and that passes. @param {number} code @param {string} reason */
   const isKeyRefused = (code, reason) =>
@@ -82,19 +98,30 @@
     // A call says itself what has failed.
     if (!isRefused || message._cancelled || message.head?.webrtc) return
     message._refused = true
-    if (message.seq !== undefined) tinode._db.addMessage(message)
+    keep(tinode, message)
     flotilla.app?.handleError(flotilla.say('Not sent: {reason}', { reason }), 'err')
   }
 
-  /** @param {any} tinode @param {Message} message @param {any[]} args @param {Attempt} attempt @param {Attempt[]} earlier */
-  const sendOnce = async (tinode, message, args, attempt, earlier) => {
-    const inTurn = () => Promise.allSettled(earlier.map(({ end }) => end))
-    if (earlier.some(({ isHeld }) => isHeld)) await inTurn()
+  /** @param {any} tinode @param {Message} message @param {any[]} args @param {Round} round */
+  const sendOnce = async (tinode, message, args, round) => {
+    const earlier = [...round.ends]
+    // The app sends it again when its chat is connected again.
+    const isOver = () =>
+      message._cancelled ||
+      !tinode.isAuthenticated() ||
+      !tinode.getTopic(message.topic)?.isSubscribed()
+    if (round.before) {
+      held.add(message)
+      await round.before
+      held.delete(message)
+      if (isOver()) throw new Error('it was taken back, or its chat is not connected')
+    }
     let isRenewed = false
     for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {
       const key = /** @type {Key} */ (message._key)
-      const isFirst = !attempted.has(key)
-      attempted.add(key)
+      const isFirst = !message._tried
+      message._tried = true
+      if (isFirst) keep(tinode, message)
       try {
         const answer = await publishMessage.call(tinode, message, ...args)
         stored.set(message.topic, key)
@@ -102,24 +129,20 @@
       } catch (/** @type {any} */ error) {
         // The clock was wrong when the key was made, or the server has forgotten its producer: nothing is stored.
         const isVoid = isFirst && !isRenewed && [400, 409].includes(error.code)
-        // The app sends it again when its chat is connected again. A call that begins later would surprise people.
-        const isOver = () =>
-          message._cancelled ||
-          !tinode.isAuthenticated() ||
-          !tinode.getTopic(message.topic)?.isSubscribed()
+        // A call that begins later would surprise people.
         const isPassing = passing.includes(error.code) && !message.head?.webrtc
         if (!isVoid) noteRefusal(tinode, message, error)
         if (!isVoid && (!isPassing || isOver())) throw error
         if (isVoid) {
-          message._key = newProducer()
+          Object.assign(message, { _key: newProducer(), _tried: false })
           isRenewed = true
           continue
         }
-        attempt.isHeld = true
+        round.isHeld = true
         held.add(message)
         // The SDK waits for 30 s, and some lines take longer. What comes late answers the next attempt: it has the same id.
         if (error.code !== 504) await new Promise((resolve) => setTimeout(resolve, pauseMs))
-        await inTurn()
+        await Promise.allSettled(earlier)
         held.delete(message)
         if (isOver()) throw error
       }
@@ -132,28 +155,25 @@
   /** @param {Message} message @param {any[]} args */
   Tinode.prototype.publishMessage = function (message, ...args) {
     if (message._key === undefined) return publishMessage.call(this, message, ...args)
-    const earlier = open.get(message.topic) ?? []
-    /** @type {Attempt} */
-    const attempt = { isHeld: false, end: Promise.resolve() }
-    const end = sendOnce(this, message, args, attempt, earlier).finally(() => {
-      const others = open.get(message.topic)?.filter((it) => it !== attempt) ?? []
-      if (others.length > 0) open.set(message.topic, others)
-      else open.delete(message.topic)
+    const round = roundFor(message.topic)
+    round.open++
+    const end = sendOnce(this, message, args, round).finally(() => {
+      if (--round.open === 0 && rounds.get(message.topic) === round) rounds.delete(message.topic)
     })
-    open.set(message.topic, [...earlier, Object.assign(attempt, { end })])
+    round.ends.push(end)
     return end
   }
 
   /**
-   * What goes at "Retry". The first attempt may be stored unless it was refused, so its key stays. That is a copy, which counts as
-   * not attempted: if the server has no use for it, it is replaced.
+   * What goes at "Retry". The first attempt may be stored unless it was refused, so its key stays. It counts as
+   * not tried: if the server has no use for it, it is replaced.
    * @param {any} chat @param {Message & { content: unknown }} message
    */
   const sameAgain = (chat, { content, head, _key, _refused }) => {
     const message = chat.createMessage(content, false)
     if (head?.webrtc) return message // it must not ring
     message.head = head
-    if (_key !== undefined && !_refused) message._key = { ..._key }
+    if (_key !== undefined && !_refused) message._key = _key
     return message
   }
 

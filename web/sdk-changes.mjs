@@ -106,7 +106,7 @@ const goneChange = [
 /** So that `once.js` can say under which key a message goes, also after the page was loaded again: `[of the SDK, ours]`. */
 const onceChanges = [
   ['{pub:e};return t&&(s.extra={', '{pub:e,extra:e._key};return t&&(s.extra={...e._key,'],
-  ['["topic","seq","ts","_status",', '["id","noecho","_key","_refused","topic","seq","ts","_status",'],
+  ['["topic","seq","ts","_status",', '["id","noecho","_key","_tried","_refused","topic","seq","ts","_status",'],
   // A message that was sent again may have come with the history meanwhile.
   ['objectStore("message").add(', 'objectStore("message").put('],
   // Messages that wait have high numbers of their own. The SDK took them for the last ones of the chat, so that it asked

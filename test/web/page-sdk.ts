@@ -30,9 +30,9 @@ export function pageClient(globals: object = {}, request: unknown = class {}): a
 
 /**
  * A page with these scripts of ours, logged in, with `grpA` open. `sent`: its requests, to which the server says `answer.code`.
- * `said`: what the app has shown of errors.
+ * `said`: what the app has shown of errors. `globals` are those of the scripts.
  */
-export function loggedInPage(scripts: readonly string[], globals: object = {}) {
+export function loggedInPage(scripts: readonly string[], globals: object = {}, ofSdk: object = {}) {
   const [sent, said, answer] = [[] as any[], [] as string[], { code: 200, text: 'ok' }]
   const flotilla: any = {
     say: (text: string, values?: { reason: string }) =>
@@ -41,7 +41,7 @@ export function loggedInPage(scripts: readonly string[], globals: object = {}) {
     inShape: (it: unknown) => it,
     openChat: () => 'grpA',
   }
-  const tinode = pageClient({ flotilla })
+  const tinode = pageClient({ flotilla, ...ofSdk })
   Object.assign(tinode, { _authenticated: true, _myUID: 'usrAnn', _serverInfo: {} })
   tinode._connection.sendText = (text: string) => {
     sent.push(JSON.parse(text))

@@ -1,0 +1,170 @@
+import { setImmediate } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { loggedInPage } from './page-sdk.ts'
+
+interface Publish {
+  readonly pub: { readonly id: string; readonly content: string }
+  readonly extra: object
+}
+
+const firstWaiting = 0xfffffff
+const texts = (count: number): string[] => Array.from({ length: count }, (_, i) => `m${i}`)
+
+/** A browser: its tabs share the messages on the device, and hear each other. */
+class Device {
+  readonly rows = new Map<number, any>()
+  readonly #listeners: { onmessage?: (event: object) => void }[] = []
+
+  /** A tab with the chat open. Its pauses take no time. */
+  async tab(): Promise<Tab> {
+    const listeners = this.#listeners
+    class BroadcastChannel {
+      onmessage?: (event: object) => void
+      constructor() {
+        listeners.push(this)
+      }
+      postMessage(data: object): void {
+        for (const other of listeners) if (other !== this) other.onmessage?.({ data })
+      }
+    }
+    const globals = { BroadcastChannel, setTimeout: (then: () => void) => queueMicrotask(then) }
+    const IDBKeyRange = { bound: () => {} }
+    const { tinode, said } = loggedInPage(['once.js', 'uploads.js'], globals, { IDBKeyRange })
+    Object.assign(tinode._db, {
+      db: { transaction: () => ({ objectStore: () => this.#table, commit: () => {} }) },
+      remMessages: (_topic: string, seq: number) => this.rows.delete(seq),
+      readDelLog: async () => [],
+      updTopic: () => {},
+      updMessageStatus: () => {},
+    })
+    const tab = new Tab(tinode, said)
+    await tab.chat._loadMessages(tinode._db)
+    return tab
+  }
+
+  /** As much of IndexedDB as the SDK needs to put a message, and to read from the last one on. */
+  readonly #table = {
+    put: (row: any) => this.rows.set(row.seq, structuredClone(row)),
+    openCursor: () => {
+      const rows = [...this.rows.values()].toSorted((a, b) => a.seq - b.seq)
+      const request = { onsuccess: (_event: object) => {} }
+      const step = (): void => {
+        const value = structuredClone(rows.pop())
+        request.onsuccess({ target: { result: value && { value, continue: step } } })
+      }
+      queueMicrotask(step)
+      return request
+    },
+  }
+}
+
+class Tab {
+  readonly chat: any
+  /** What it has shown of errors. */
+  readonly said: string[]
+  /** What it has sent, and has no answer to. */
+  readonly underWay: Publish[] = []
+  /** What was answered with 202. */
+  readonly stored: string[] = []
+  readonly #tinode: any
+
+  constructor(tinode: any, said: string[]) {
+    this.#tinode = tinode
+    this.said = said
+    this.chat = Object.assign(tinode.getTopic('grpA'), { _attached: true })
+    tinode._connection.sendText = (text: string) => {
+      if (text.startsWith('{"pub"')) this.underWay.push(JSON.parse(text))
+    }
+  }
+
+  async write(...contents: string[]): Promise<void> {
+    for (const it of contents) void this.chat.publishDraft(this.chat.createMessage(it))
+    await setImmediate()
+  }
+
+  /** Sends what waits, as when a connection is back. */
+  async goOn(): Promise<void> {
+    this.chat._attached = true
+    void this.chat.sendWaiting()
+    await setImmediate()
+  }
+
+  /** Answers the earliest of what is under way. */
+  async answer(count: number, code: number, text = 'because'): Promise<void> {
+    for (const { pub } of this.underWay.splice(0, count)) {
+      const params = code === 202 ? { seq: this.stored.push(pub.content) } : {}
+      const ctrl = { id: pub.id, topic: 'grpA', code, text, params, ts: new Date() }
+      this.#tinode._connection.onMessage(JSON.stringify({ ctrl }))
+    }
+    await setImmediate()
+  }
+
+  async storeAll(): Promise<string[]> {
+    while (this.underWay.length > 0) await this.answer(1, 202)
+    return this.stored
+  }
+}
+
+test('a long outbox keeps its order when the node refuses all that it has read', async () => {
+  const tab = await new Device().tab()
+  await tab.write(...texts(300))
+  await tab.answer(3, 202)
+  await tab.answer(256, 503)
+  expect(await tab.storeAll()).toEqual(texts(300))
+})
+
+test('after a refusal for the moment, later messages go several at a time again', async () => {
+  const tab = await new Device().tab()
+  await tab.write(...texts(40))
+  await tab.answer(40, 503)
+  while (tab.underWay.length === 1) await tab.answer(1, 202)
+  expect(tab.underWay.length).toBe(16)
+})
+
+test('a new message does not overtake one that waits for its turn', async () => {
+  const tab = await new Device().tab()
+  await tab.write('m0')
+  await tab.answer(1, 503)
+  await tab.write('m1', 'm2')
+  await tab.answer(1, 202)
+  await tab.write('m3')
+  expect(await tab.storeAll()).toEqual(texts(4))
+})
+
+test('a message that waits for its turn can be taken back', async () => {
+  const tab = await new Device().tab()
+  await tab.write(...texts(20))
+  expect(tab.chat.cancelSend(firstWaiting + 18)).toBe(true)
+  expect(await tab.storeAll()).toEqual(texts(20).toSpliced(18, 1))
+})
+
+test('what waits for its turn when the chat is left goes later, in its order', async () => {
+  const tab = await new Device().tab()
+  await tab.write(...texts(40))
+  tab.chat._attached = false
+  expect(await tab.storeAll()).toEqual(texts(16))
+  await tab.goOn()
+  expect([await tab.storeAll(), tab.said]).toEqual([texts(40), []])
+})
+
+test.for([
+  ['key retired', ['Not sent: key retired (409)']],
+  ['must attach first', []],
+] as const)('a later page keeps the key of what may be stored, at 409 %s', async ([text, said]) => {
+  const device = new Device()
+  await (await device.tab()).write('m0')
+  const later = await device.tab()
+  await later.goOn()
+  await later.answer(1, 409, text)
+  expect([later.underWay, later.said]).toEqual([[], said])
+})
+
+test('a key that has replaced a useless one is on the device', async () => {
+  const device = new Device()
+  const first = await device.tab()
+  await first.write('m0')
+  await first.answer(1, 409, 'key retired')
+  const later = await device.tab()
+  await later.goOn()
+  expect(later.underWay[0]!.extra).toEqual(first.underWay[0]!.extra)
+})
