@@ -116,6 +116,8 @@ const onceChanges = [
     'e.seq>=o?(e._noForwarding=e._failed=!0,this._queuedSeqId=Math.max(this._queuedSeqId,e.seq+1)):' +
       '(this._maxSeq=Math.max(this._maxSeq,e.seq),(e.seq<this._minSeq||0==this._minSeq)&&(this._minSeq=e.seq))',
   ],
+  // Of more than 24 that waited, a later page loaded and sent only the last ones.
+  ['l<=0||r.length<l?', 'l<=0||r.filter(e=>e.seq<0xfffffff).length<l?'],
   // An edit that waited was never sent, and a later page showed it as if it had been.
   ['this.messages(e,o,void 0,t)', 'this._messages.buffer.filter(e=>e.seq>=o&&!e._deleted).forEach(s=>e.call(t,s))'],
   ['_maybeUpdateMessageVersionsCache(e){', '_maybeUpdateMessageVersionsCache(e){if(e.seq>=o)return;'],

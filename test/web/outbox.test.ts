@@ -147,6 +147,14 @@ test('what waits for its turn when the chat is left goes later, in its order', a
   expect([await tab.storeAll(), tab.said]).toEqual([texts(40), []])
 })
 
+test('a later page sends all that waits on the device', async () => {
+  const device = new Device()
+  await (await device.tab()).write(...texts(60))
+  const later = await device.tab()
+  await later.goOn()
+  expect(await later.storeAll()).toEqual(texts(60))
+})
+
 test.for([
   ['key retired', ['Not sent: key retired (409)']],
   ['must attach first', []],
