@@ -86,7 +86,10 @@
   let client
   /** A tab that opens loads what waits on the device. So each tells the others which message it has given up, by its key. */
   const tabs = new BroadcastChannel('taken-back')
-  tabs.onmessage = ({ data: { name, key } }) => {
+  /** The device keeps one message of a chat under each number. So tabs also tell each other which they have taken. */
+  let firstFree = firstWaiting
+  tabs.onmessage = ({ data: { name, key, taken } }) => {
+    if (taken) return void (firstFree = Math.max(firstFree, taken + 1))
     const topic = client?.cacheGetTopic(name)
     const isIt = (/** @type {Message} */ it) => JSON.stringify(it._key) === key
     const message = topic?._messages.buffer.find(isIt)
@@ -99,8 +102,14 @@
   }
 
   /** @param {any} topic */
-  const watchTakingBack = (topic) => {
+  const tellOtherTabs = (topic) => {
     const { cancelSend, flushMessage } = topic
+    topic._getQueuedSeqId = () => {
+      const taken = Math.max(topic._queuedSeqId, firstFree)
+      topic._queuedSeqId = taken + 1
+      tabs.postMessage({ taken })
+      return taken
+    }
     /** @param {Message} [message] */
     const tell = (message) => {
       if (message?._key && message.seq >= firstWaiting)
@@ -223,7 +232,7 @@
     if (topic && !watched.has(topic)) {
       watched.add(topic)
       watch(topic)
-      watchTakingBack(topic)
+      tellOtherTabs(topic)
     }
     return topic
   }

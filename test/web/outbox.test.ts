@@ -155,6 +155,15 @@ test('a later page sends all that waits on the device', async () => {
   expect(await later.storeAll()).toEqual(texts(60))
 })
 
+test('two tabs keep what they write side by side on the device', async () => {
+  const device = new Device()
+  const tabs = [await device.tab(), await device.tab()]
+  for (const [i, text] of texts(4).entries()) await tabs[i % 2]!.write(text)
+  const later = await device.tab()
+  await later.goOn()
+  expect(await later.storeAll()).toEqual(texts(4))
+})
+
 test.for([
   ['key retired', ['Not sent: key retired (409)']],
   ['must attach first', []],
