@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { chromium } from 'playwright-core'
 import type { Browser, Locator, Page, Route } from 'playwright-core'
+import { RawClient } from './raw-client.ts'
 
 /**
  * The app's own: its SDK tells it of a contact that it does not know yet, the app reads the contact's
@@ -31,6 +32,15 @@ export function openBrowser(): Promise<Browser> {
   return chromium.launch({ executablePath, args: ['--no-sandbox', ...devices, ...drawing] })
 }
 
+/** A connection of a new account, as the form of the page would have made it. That takes seconds, and a page. */
+export async function newAccount(address: string, name: string): Promise<RawClient> {
+  const client = await RawClient.connect(address)
+  const secret = Buffer.from(`${name.toLowerCase()}:secret12`).toString('base64')
+  const acc = { user: 'new', scheme: 'basic', secret, login: true, desc: { public: { fn: name } } }
+  const { params } = await client.must({ acc })
+  return Object.assign(client, { token: params.token, uid: params.user })
+}
+
 /** Somebody who uses the chat page, with a profile of their own. */
 export class Visitor {
   readonly page: Page
@@ -50,6 +60,23 @@ export class Visitor {
     })
   }
 
+  /** With an empty page, and a profile that knows nothing. */
+  static async #arrive(browser: Pick<Browser, 'newContext'>, name: string): Promise<Visitor> {
+    const context = await browser.newContext({ viewport: { width: 900, height: 620 } })
+    context.setDefaultTimeout(slowestMs)
+    return new Visitor(await context.newPage(), name.toLowerCase())
+  }
+
+  /** With an empty page. The first one that it loads is logged in by `token`. */
+  static async withToken(browser: Browser, name: string, token: string): Promise<Visitor> {
+    const visitor = await Visitor.#arrive(browser, name)
+    const kept = JSON.stringify({ token, expires: '2099-01-01T00:00:00.000Z' })
+    await visitor.page.addInitScript(
+      `if (location.host && localStorage.length === 0) localStorage.setItem('auth-token', '${kept}')`,
+    )
+    return visitor
+  }
+
   /** Signs up at the node at `address`, `host:port`. `photo`: the file of a picture. */
   static async signUp(
     browser: Pick<Browser, 'newContext'>,
@@ -57,9 +84,7 @@ export class Visitor {
     name: string,
     photo?: string,
   ): Promise<Visitor> {
-    const context = await browser.newContext({ viewport: { width: 900, height: 620 } })
-    context.setDefaultTimeout(slowestMs)
-    const visitor = new Visitor(await context.newPage(), name.toLowerCase())
+    const visitor = await Visitor.#arrive(browser, name)
     const { page, login } = visitor
     await page.goto(`http://${address}/`)
     await page.getByRole('button', { name: 'Create account' }).click()

@@ -1,45 +1,22 @@
-import type { Browser, Page } from 'playwright-core'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasBrowser, openBrowser, Visitor } from './browser.ts'
+import type { Browser } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { hasBrowser, newAccount, openBrowser, Visitor } from './browser.ts'
 import { TestCluster } from './cluster.ts'
+import { meddle } from './meddle.ts'
+import type { Fate, PageRequest } from './meddle.ts'
 import { stepsWithoutMouse } from './without-mouse.ts'
-
-/** What becomes of a request: it is refused with a code, or the connection breaks before or after the node has it. */
-type Fate = number | 'cut' | 'unheard'
-type Request = Record<
-  string,
-  { id?: string; topic?: string; tmpsecret?: string; head?: { replace?: string } }
->
-
-/** Stands between the page and its node from the next load on. The result decides about the next request that fits. */
-async function meddle(page: Page) {
-  let next: { fits: (request: Request) => unknown; fate: Fate; done: () => void } | null = null
-  await page.routeWebSocket(/channels/, (socket) => {
-    const node = socket.connectToServer()
-    socket.onMessage((text) => {
-      const request = JSON.parse(String(text))
-      if (!next?.fits(request)) return node.send(text)
-      const { fate, done } = next
-      next = null
-      const { id, topic } = Object.values<Request[string]>(request)[0]!
-      const cut = () => void socket.close().then(done)
-      if (fate === 'cut') return cut()
-      if (fate === 'unheard') {
-        node.onMessage((answer) => JSON.parse(String(answer)).ctrl?.id === id && cut())
-        return node.send(text)
-      }
-      socket.send(JSON.stringify({ ctrl: { id, topic, code: fate, text: 'not now' } }))
-      done()
-    })
-  })
-  return (fits: (request: Request) => unknown, fate: Fate) =>
-    new Promise<void>((done) => (next = { fits, fate, done }))
-}
 
 /** Waits until an expression is true on somebody's page. */
 function holds({ page }: Visitor, expression: string): Promise<void> {
   return expect.poll(() => page.evaluate(expression), { timeout: 40_000 }).toBe(true)
 }
+
+const openChat = 'flotilla.app?.tinode.getTopic(flotilla.openChat())'
+const isInChat = `${openChat}?.isSubscribed()`
+const isAllStored = `${openChat}._messages.buffer.every((it) => it.seq < 99)`
+
+/** The page waits for seconds before it asks or connects again. */
+const skipPause = ({ page }: Visitor) => page.clock.fastForward(4_000)
 
 /** What the page asks during `work` reaches its node only afterwards. Ends when the node has answered all that followed. */
 async function onSlowLine({ page }: Visitor, work: () => Promise<void>): Promise<void> {
@@ -173,7 +150,7 @@ async function leavesChoice(ann: Visitor): Promise<void> {
 /** Begins in the group "Lunch", and goes on with a phone. */
 async function meetsLateAnswers(ann: Visitor, ben: Visitor): Promise<void> {
   const { page } = ann
-  await holds(ann, 'flotilla.app.tinode.getTopic(flotilla.openChat()).isSubscribed()')
+  await holds(ann, isInChat)
   await onSlowLine(ann, () => turnTo(ann, 'Ben').then(() => turnTo(ann, 'Lunch')))
   expect(await page.locator('#topic-title').textContent()).toBe('Lunch')
   await ben.say('One.')
@@ -216,9 +193,11 @@ describe.runIf(hasBrowser)(
   () => {
     let cluster: TestCluster
     let browser: Browser
+    let address: string
     let pairs = 0
     beforeAll(async () => {
       cluster = await TestCluster.start(1, { 'debug-code': 123_456 })
+      address = cluster.nodes[0]!.client
       browser = await openBrowser()
     }, 120_000)
     afterAll(async () => {
@@ -226,84 +205,112 @@ describe.runIf(hasBrowser)(
       await cluster[Symbol.asyncDispose]()
     })
 
-    /** Both have their chat open. `befall` concerns the requests of Ann. */
-    async function twoPeople() {
-      const address = cluster.nodes[0]!.client
-      const ben = await Visitor.signUp(browser, address, `Ben${++pairs}`)
-      const ann = await Visitor.signUp(browser, address, `Ann${pairs}`)
-      await ann.find(ben.login, 'Ben')
-      await ann.say('Hello.')
-      await ben.open('Ann')
-      await ben.sees('Hello.')
-      const befall = await meddle(ann.page)
-      await ann.page.reload()
-      await holds(ann, 'flotilla.app?.tinode.getTopic(flotilla.openChat())?.isSubscribed()')
-      const close = () => Promise.all([ann, ben].map(({ page }) => page.context().close()))
-      return { ann, ben, befall, [Symbol.asyncDispose]: async () => void (await close()) }
+    /** Ann has said "Hello." to Ben. Neither has loaded a page yet. */
+    async function twoAccounts() {
+      const names = [`Ann${++pairs}`, `Ben${pairs}`] as const
+      const [ann, ben] = [await newAccount(address, names[0]), await newAccount(address, names[1])]
+      await ann.must({ sub: { topic: ben.uid } })
+      await ann.must({ pub: { topic: ben.uid, content: 'Hello.' } })
+      for (const it of [ann, ben]) it.close()
+      return {
+        ann: { name: names[0], token: ann.token, chat: ben.uid },
+        ben: { name: names[1], token: ben.token, chat: ann.uid },
+      }
     }
 
-    test.for<[string, Fate, (request: Request) => unknown]>([
-      ['the login', 503, ({ login }) => login],
-      ['the list of chats', 503, ({ sub }) => sub?.topic === 'me'],
-      ['the list of chats', 'cut', ({ sub }) => sub?.topic === 'me'],
-      ['the open chat', 504, ({ sub }) => sub?.topic?.startsWith('usr')],
-    ])('it goes on by itself after %s has met %s', async ([, fate, fits]) => {
-      await using people = await twoPeople()
-      const { ann, ben, befall } = people
-      await Promise.all([befall(fits, fate), ann.page.reload()])
-      await ben.say('Are you back?')
-      await ann.sees('Are you back?')
-      await expect.poll(() => ann.page.getByText('Not now').count()).toBe(0)
-    })
+    /** Opens the chat. `befall` concerns the requests of this page. */
+    async function visit({ name, token, chat }: { name: string; token: string; chat: string }) {
+      const one = await Visitor.withToken(browser, name, token)
+      const befall = await meddle(one.page)
+      await one.page.goto(`http://${address}/#/${chat}`)
+      await holds(one, isInChat)
+      await one.sees('Hello.')
+      return Object.assign(one, { befall, [Symbol.asyncDispose]: () => one.page.context().close() })
+    }
 
-    test('an edit goes when the connection is back', async () => {
-      await using people = await twoPeople()
-      const { ann, ben, befall } = people
-      await ann.chooseForLast('Edit')
-      await ann.page.locator('#reply-quote-preview').waitFor()
-      await Promise.all([befall(({ pub }) => pub, 'cut'), ann.say('Good morning.')])
-      for (const one of [ben, ann]) {
-        await one.sees('Good morning.')
-        expect(await one.messages()).toEqual(['Good morning.'])
+    describe('in one chat', () => {
+      /** To load a page takes longer than most tests. So those that only add to the chat go on with the same two people. */
+      let regulars: Record<'ann' | 'ben', Awaited<ReturnType<typeof visit>>> | undefined
+      async function twoPeople() {
+        if (regulars === undefined) {
+          const accounts = await twoAccounts()
+          const [ann, ben] = await Promise.all([visit(accounts.ann), visit(accounts.ben)])
+          await ann.page.clock.install()
+          regulars = { ann, ben }
+        }
+        return { ...regulars, befall: regulars.ann.befall, before: await regulars.ben.messages() }
       }
-    })
+      async function leave(): Promise<void> {
+        for (const one of Object.values(regulars ?? {})) await one[Symbol.asyncDispose]()
+        regulars = undefined
+      }
+      afterEach(({ task }) => (task.result?.state === 'fail' ? leave() : undefined))
+      afterAll(leave)
 
-    test('"Retry" sends the same message, which others see once', async () => {
-      await using people = await twoPeople()
-      const { ann, ben, befall } = people
-      const lost = befall(({ pub }) => pub, 'unheard')
-      await ann.page.evaluate('flotilla.app.tinode._connection.autoreconnect = false')
-      await Promise.all([lost, ann.say('Only once.')])
-      await holds(ann, '!flotilla.app.state.connected')
-      await ann.chooseForLast('Retry')
-      await ann.page.evaluate('flotilla.app.tinode.reconnect()')
-      await holds(
-        ann,
-        'flotilla.app.tinode.getTopic(flotilla.openChat())._messages.buffer.every((it) => it.seq < 9)',
-      )
-      await ann.say('The end.')
-      await ben.sees('The end.')
-      expect(await ben.messages()).toEqual(['Hello.', 'Only once.', 'The end.'])
-    })
+      test.for<[string, Fate, (request: PageRequest) => unknown]>([
+        ['the login', 503, ({ login }) => login],
+        ['the list of chats', 503, ({ sub }) => sub?.topic === 'me'],
+        ['the list of chats', 'cut', ({ sub }) => sub?.topic === 'me'],
+        ['the open chat', 504, ({ sub }) => sub?.topic?.startsWith('usr')],
+      ])('it goes on by itself after %s has met %s', async ([what, fate, fits]) => {
+        const { ann, ben, befall } = await twoPeople()
+        await Promise.all([befall(fits, fate), ann.page.reload()])
+        await ben.say(`Are you back from ${what}, ${fate}?`)
+        await skipPause(ann)
+        await ann.sees(`Are you back from ${what}, ${fate}?`)
+        await expect.poll(() => ann.page.getByText('Not now').count()).toBe(0)
+      })
 
-    test('a poll that was refused is still a poll at "Retry"', async () => {
-      await using people = await twoPeople()
-      const { ann, ben, befall } = people
-      void befall(({ pub }) => pub, 403)
-      await ann.button('New poll').click()
-      await ann.page.getByLabel('Question').fill('Tea?')
-      await ann.page.getByLabel('Answer 1').fill('Yes')
-      await ann.page.getByLabel('Answer 2').fill('No')
-      await ann.button('Create poll').click()
-      await ann.page.getByText('Not sent').waitFor()
-      await ann.chooseForLast('Retry')
-      await ben.sees('Tea?')
-      expect(await ben.page.locator('.poll').count()).toBe(1)
+      test('an edit goes when the connection is back', async () => {
+        const { ann, ben, befall, before } = await twoPeople()
+        await ann.say('Good evening.')
+        await ben.sees('Good evening.')
+        await holds(ann, isAllStored)
+        await ann.chooseForLast('Edit')
+        await ann.page.locator('#reply-quote-preview').waitFor()
+        await Promise.all([befall(({ pub }) => pub, 'cut'), ann.say('Good morning.')])
+        await holds(ann, '!flotilla.app.state.connected')
+        await skipPause(ann)
+        for (const one of [ben, ann]) {
+          await one.sees('Good morning.')
+          expect(await one.messages()).toEqual([...before, 'Good morning.'])
+        }
+      })
+
+      test('"Retry" sends the same message, which others see once', async () => {
+        const { ann, ben, befall, before } = await twoPeople()
+        const lost = befall(({ pub }) => pub, 'unheard')
+        await ann.page.evaluate('flotilla.app.tinode._connection.autoreconnect = false')
+        await Promise.all([lost, ann.say('Only once.')])
+        await holds(ann, '!flotilla.app.state.connected')
+        await ann.chooseForLast('Retry')
+        await ann.page.evaluate('flotilla.app.tinode.reconnect()')
+        await holds(ann, isAllStored)
+        await ann.page.evaluate('flotilla.app.tinode._connection.autoreconnect = true')
+        await ann.say('The end.')
+        await ben.sees('The end.')
+        expect(await ben.messages()).toEqual([...before, 'Only once.', 'The end.'])
+      })
+
+      test('a poll that was refused is still a poll at "Retry"', async () => {
+        const { ann, ben, befall } = await twoPeople()
+        void befall(({ pub }) => pub, 403)
+        await ann.button('New poll').click()
+        await ann.page.getByLabel('Question').fill('Tea?')
+        await ann.page.getByLabel('Answer 1').fill('Yes')
+        await ann.page.getByLabel('Answer 2').fill('No')
+        await ann.button('Create poll').click()
+        await ann.page.getByText('Not sent').waitFor()
+        await ann.chooseForLast('Retry')
+        await ben.sees('Tea?')
+        expect(await ben.page.locator('.poll').count()).toBe(1)
+      })
     })
 
     test('who moves between chats keeps their place, their drafts and what is unread', async () => {
-      await using people = await twoPeople()
-      const { ann, ben } = people
+      const accounts = await twoAccounts()
+      await using ann = await visit(accounts.ann)
+      await using ben = await visit(accounts.ben)
       await ann.makeGroup('Lunch', 'Ben')
       await composes(ann)
       await keepsDrafts(ann, ben)
@@ -314,8 +321,8 @@ describe.runIf(hasBrowser)(
     }, 240_000)
 
     test('keys do all that a mouse does, and the page can be heard and read', async () => {
-      await using people = await twoPeople()
-      for (const step of stepsWithoutMouse) await step(people.ann)
+      await using ann = await visit((await twoAccounts()).ann)
+      for (const step of stepsWithoutMouse) await step(ann)
     })
 
     const long = 'correct horse battery staple, and then some'
@@ -323,18 +330,17 @@ describe.runIf(hasBrowser)(
       ['as it was set elsewhere', long],
       ['of which the page once took the beginning', long.slice(0, 32)],
     ] as const)('it takes a long password %s', async ([, password]) => {
-      const cy = await Visitor.signUp(browser, cluster.nodes[0]!.client, `Cy${++pairs}`)
+      await using cy = await visit((await twoAccounts()).ann)
       await cy.page.evaluate(`flotilla.app.handleUpdatePasswordRequest('${password}')`)
       await holds(cy, 'Object.keys(flotilla.app.tinode._pendingPromises).length === 0')
       await cy.logOut()
       await cy.signIn(cy.login, long)
-      await cy.page.context().close()
     })
 
     test('it does not say that a code was sent when the request was refused', async () => {
       const page = await browser.newPage()
       const befall = await meddle(page)
-      await page.goto(`http://${cluster.nodes[0]!.client}/`)
+      await page.goto(`http://${address}/`)
       await page.getByText('Forgot password?').click()
       await page.locator('#inputEmail').fill('ann@example.org')
       void befall(({ login }) => login, 429)
@@ -347,7 +353,7 @@ describe.runIf(hasBrowser)(
     test('the form for a new password speaks German, and takes an address with any letters', async () => {
       const page = await browser.newPage({ locale: 'de' })
       const befall = await meddle(page)
-      await page.goto(`http://${cluster.nodes[0]!.client}/`)
+      await page.goto(`http://${address}/`)
       await page.getByText('vergessen').click()
       await page.locator('#inputEmail').fill('jörg@example.org')
       await page.keyboard.press('Enter')
