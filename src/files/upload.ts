@@ -278,17 +278,17 @@ export class Uploads {
     if (refused !== null) return refused
     this.#deps.copies.disk.uploaded()
     const isKept = await store.keep(file, { path: writer.path, reader, type, early })
-    if (!isKept || said.isCancelled?.() === true) return this.#giveUp(file)
+    // An erasure of the user passes over a file that is still coming.
+    const revoked = isKept ? await this.#revoked(who) : 'no-owner'
+    if (revoked !== null || said.isCancelled?.() === true) {
+      await this.#deps.order(file, { kind: 'file-give-up' })
+      return revoked ?? 'no-owner'
+    }
     const facts: FileFacts = { size: writer.size, type, hash, at: clock.now() }
     const committed = await this.#deps.order(file, { kind: 'file-commit', file: facts })
     if (committed instanceof Unanswered) return committed.why
     if (committed !== 'ok') return 'no-owner'
     return { url: fileUrl(file, extensionOf(type)), ...aboutFile(facts) }
-  }
-
-  async #giveUp(file: FileId): Promise<ErrorCode> {
-    await this.#deps.order(file, { kind: 'file-give-up' })
-    return 'no-owner'
   }
 
   #refuse(call: HttpCall, error: ErrorCode, id?: string): void {

@@ -91,6 +91,18 @@ describe('uploads', () => {
     expect(await upload()).toBe(401)
   })
 
+  test('nor does one that is revoked while the file is stored, as by an erasure', async () => {
+    await using own = await FileWorld.of(1)
+    const defacs = { auth: 0, anon: 0 }
+    const account = { uid: anna, level: 'auth', at: 1, defacs, tags: [] } as const
+    await own.ask(anna, { kind: 'account-create', account })
+    const { copies } = own.nodes.get(1)!
+    const place = copies.place.bind(copies)
+    copies.place = (...it) => own.ask(anna, { kind: 'revoke', by: '' }).then(() => place(...it))
+    expect(await statusAt(own, signedIn)).toBe(401)
+    expect(await own.ask('use:all', { kind: 'file-usage' })).toEqual({ files: 0, bytes: 0 })
+  })
+
   async function statusAt(at: FileWorld, headers: Record<string, string>): Promise<number> {
     const body = new FormData()
     body.append('topic', 'newacc')
