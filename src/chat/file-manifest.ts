@@ -193,11 +193,15 @@ function bringsBack({ by, at = 0, uid }: Naming, manifest: Manifest): boolean {
   return by > 0 && (uid === manifest.uid || at <= manifest.since)
 }
 
+/** True if nothing names it, or only dead links do. */
+export function isFileUnused({ named, isDeleted }: Manifest): boolean {
+  return named === 0 || isDeleted === true
+}
+
 /** True if for too long it has been deleted, or nothing has named it, or it was never committed. */
 export function isFileDue(manifest: Manifest, now: number, graceMs: number): boolean {
-  const { file, named, isDeleted, since } = manifest
-  const isUnused = named === 0 || isDeleted === true
-  return isUnused && now - since > (file === undefined ? maxComingMs : graceMs)
+  const { file, since } = manifest
+  return isFileUnused(manifest) && now - since > (file === undefined ? maxComingMs : graceMs)
 }
 
 export function decodeManifest(row: Uint8Array): Manifest {

@@ -1,5 +1,5 @@
 import type { EntityRequest, EntityResponse, FileFacts } from '../chat/ask.ts'
-import { isFileDue } from '../chat/file-manifest.ts'
+import { isFileDue, isFileUnused } from '../chat/file-manifest.ts'
 import type { Manifest } from '../chat/file-manifest.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -57,7 +57,7 @@ interface Visit {
   readonly applied: number | undefined
   readonly files: number
   /** Time alone makes such a file due. */
-  readonly hasUnnamed: boolean
+  readonly hasUnused: boolean
 }
 
 /**
@@ -148,7 +148,7 @@ export class FileRounds {
     const last = this.#lastVisits.get(partition)
     const applied = this.#deps.applied(partition)
     if (last?.applied === undefined || applied === undefined) return false
-    const isSettled = applied === last.applied && !last.hasUnnamed && !this.#deps.isBehind()
+    const isSettled = applied === last.applied && !last.hasUnused && !this.#deps.isBehind()
     const rounds = last.files / filesPerRound[isSettled ? 'settled' : 'changed']
     // Rests grow slowly: at the first visits the replica may still have been catching up.
     const restMs = Math.min(rounds * this.#pauses.roundMs, last.at - last.firstAt)
@@ -178,10 +178,10 @@ export class FileRounds {
     const isStillEmpty = last?.files === 0 && applied !== undefined && applied === last.applied
     const at = clock.monotonic()
     const firstAt = last?.applied === undefined ? at : last.firstAt
-    const visit = { at, firstAt, applied, files: 0, hasUnnamed: false }
+    const visit = { at, firstAt, applied, files: 0, hasUnused: false }
     for await (const [file, manifest] of isStillEmpty ? [] : this.#deps.manifests(partition)) {
       visit.files++
-      visit.hasUnnamed ||= manifest.named === 0
+      visit.hasUnused ||= isFileUnused(manifest)
       const isDue = maySweep && isFileDue(manifest, clock.now(), graceMs)
       if (isDue && clock.isInDoubt !== true) due.push(file)
       else if (manifest.file !== undefined) known.set(file, manifest.file)

@@ -205,6 +205,7 @@ test.for([
   { files: 600, state: 'changing', visits: 60 },
   { files: 600, state: 'behind', visits: 60 },
   { files: 600, state: 'unnamed', visits: 60 },
+  { files: 600, state: 'deleted', visits: 60 },
   { files: 6_000, state: 'changing', visits: 6 },
 ])('$files files, $state: $visits visits in an hour', async ({ files, state, visits }) => {
   const time = new VirtualTime()
@@ -214,7 +215,8 @@ test.for([
     partitions: () => [1],
     async *manifests() {
       const named = state === 'unnamed' ? 0 : 1
-      for (let n = 0; n < files; n++) yield [file, { uid: '', named, shown: 0, since: 0 }]
+      const links = { named, shown: 0, ...(state === 'deleted' && { isDeleted: true as const }) }
+      for (let n = 0; n < files; n++) yield [file, { uid: '', ...links, since: 0 }]
     },
     applied: () => (state === 'changing' ? time.monotonic() : 1),
     isBehind: () => state === 'behind',
