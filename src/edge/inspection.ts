@@ -1,4 +1,5 @@
 import type { FoundAccount, FoundGroup, AdminLists } from '../chat/admin-views.ts'
+import { fileIdBytes, fileIdFromBytes } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -26,6 +27,7 @@ export interface ListPage<T> {
 const maxLookedAt = 2_000
 /** Partitions that one page looks at. Each takes a round trip, also an empty one, and a command waits only for seconds. */
 const partitionsPerPage = 64
+const lastFileId = fileIdFromBytes(new Uint8Array(fileIdBytes).fill(255))
 
 /** What administrators may read without being anybody's session: nobody is told, nothing is marked as read. */
 export class Inspection {
@@ -84,6 +86,11 @@ export class Inspection {
       name = last ?? ''
     }
     return { found, next: null }
+  }
+
+  /** True if the partition has an owner whose answers reach this node. It lists the files behind the last id, which are none. */
+  async isAnswering(partition: GroupId): Promise<boolean> {
+    return (await this.#entities(partition, 'files', lastFileId)) !== undefined
   }
 
   /** Some of one partition behind `after`, and the last that was looked at; null: there are no more. */

@@ -6,10 +6,12 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Timers } from '../ports.ts'
 import type { FileChecks } from './file-checks.ts'
 import type { FileStore } from './file-store.ts'
+import type { SweepGuard } from './sweep-guard.ts'
 
 export interface FileRoundsDeps {
   readonly store: FileStore
   readonly checks: Pick<FileChecks, 'open' | 'due'>
+  readonly guard: Pick<SweepGuard, 'allows'>
   /** Partitions of which this node has rows or copies. */
   partitions(): Iterable<GroupId>
   /** True if some work could not be done at once. */
@@ -161,7 +163,12 @@ export class FileRounds {
     const known = this.#owned.get(partition)
     const since = known?.term === term ? known.since : now
     this.#owned.set(partition, { term, since })
-    return now - since >= Math.min(this.#pauses.roundMs, this.#deps.graceMs)
+    return now - since >= this.#newsMs
+  }
+
+  /** How long outboxes get to deliver after an outage, ms. */
+  get #newsMs(): number {
+    return Math.min(this.#pauses.roundMs, this.#deps.graceMs)
   }
 
   /** Returns false if the partition has no files. */
@@ -189,7 +196,8 @@ export class FileRounds {
     // A restore fills an empty partition and its outboxes without a new term.
     if (visit.files === 0) this.#owned.delete(partition)
     const swept: FileId[] = []
-    for (const file of due) {
+    const isAllowed = due.length > 0 && (await this.#deps.guard.allows(this.#newsMs))
+    for (const file of isAllowed ? due : []) {
       if ((await this.#deps.ask(file, { kind: 'file-sweep', graceMs })) === true) swept.push(file)
     }
     this.#swept.add(swept.length)

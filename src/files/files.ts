@@ -28,12 +28,15 @@ import type { FileStore } from './file-store.ts'
 import { S3Store } from './s3-store.ts'
 import type { S3Settings } from './bucket.ts'
 import { StoredFiles } from './stored-files.ts'
+import { SweepGuard } from './sweep-guard.ts'
+import type { SweepGuardDeps } from './sweep-guard.ts'
 import { Uploads } from './upload.ts'
 import type { UploadDeps } from './upload.ts'
 
 export interface FilesDeps
   extends
     FileChecksDeps,
+    Pick<SweepGuardDeps, 'isAnswering'>,
     Pick<ClusterStoreDeps, 'reachable' | 'rttMs' | 'isAnyAway' | 'ask'>,
     Pick<CopyLinkDeps, 'pace'>,
     Pick<UploadDeps, 'order' | 'limits' | 'otherKeepers'> {
@@ -102,6 +105,7 @@ export class Files implements ClientFiles {
     this.#rounds = new FileRounds({
       ...deps,
       checks: this.#checks,
+      guard: new SweepGuard(deps),
       store: this.#store,
       partitions: () => new Set([...deps.held(), ...copies.partitions]),
       isBehind: () => this.#store.isBehind,

@@ -138,6 +138,7 @@ export function filesOf(deps: FileSideDeps): Files {
       topics.owner.owns(partition) ? replicas.get(partition)?.term : undefined,
     ask: (entity, ask) => topics.hub.ask(entity, ask),
     order: (entity, ask) => topics.hub.order(entity, ask),
+    isAnswering: (partition) => topics.hub.inspection.isAnswering(partition),
     bulk: peers,
     pace: deps.groups.snapshots,
     space,

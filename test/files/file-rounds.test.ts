@@ -3,6 +3,7 @@ import { FileChecks } from '../../src/files/file-checks.ts'
 import type { FileStore } from '../../src/files/file-store.ts'
 import { FileRounds } from '../../src/files/file-rounds.ts'
 import type { FileRoundsDeps } from '../../src/files/file-rounds.ts'
+import { SweepGuard } from '../../src/files/sweep-guard.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
 import type { GroupId } from '../../src/ids/group-id.ts'
@@ -22,6 +23,7 @@ function roundsOf(changes: Rounds): FileRounds {
   return new FileRounds({
     partitions: () => [1, 2, 3] as GroupId[],
     checks: { open: [], due: () => null },
+    guard: { allows: async () => true },
     isBehind: () => false,
     applied: () => undefined,
     ownedInTerm: () => 1,
@@ -233,4 +235,32 @@ test.for([
   await time.advance(3_600_000)
   rounds.close()
   expect(tended).toBe(visits)
+})
+
+test('while another partition is silent, a file stays: the news that it is named may wait there', async () => {
+  const time = new VirtualTime()
+  const now = { silent: 20, swept: 0 }
+  const isAnswering = async (partition: GroupId) => partition !== now.silent
+  const around = { clock: time, logger: silentLogger, metrics: noMetrics }
+  const rounds = roundsOf({
+    store: { tend: async () => undefined } as unknown as FileStore,
+    guard: new SweepGuard({ partitions: 20, isAnswering, ...around }),
+    async *manifests() {
+      yield [file, { uid: '', named: 0, shown: 0, since: -Infinity }]
+    },
+    ask: async () => ++now.swept > 0,
+    graceMs: 600_000,
+    pauses: { roundMs: 30_000, soonMs: 2_000, partitionMs: 0 },
+    isBehind: () => true,
+    clock: time,
+    timers: time,
+  })
+  rounds.start()
+  await time.advance(100_000)
+  now.silent = 0
+  await time.advance(29_000)
+  expect(now.swept).toBe(0)
+  await time.advance(10_000)
+  rounds.close()
+  expect(now.swept).toBeGreaterThan(0)
 })

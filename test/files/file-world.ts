@@ -204,6 +204,7 @@ export class FileWorld {
       ask: (entity, ask) => (this.isCutOff ? Promise.resolve(undefined) : this.ask(entity, ask)),
       order: (entity, ask) =>
         this.isCutOff ? Promise.resolve(new Unanswered('no-owner')) : this.ask(entity, ask),
+      isAnswering: async () => true,
       bulk: { openBulk: (to, header) => new Stream(this.nodes.get(to), header) },
       pace: { take: async (bytes) => void (this.pacedBytes += bytes) },
       bootId: 1,
