@@ -20,7 +20,8 @@ import type { TopicName } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Clock } from '../ports.ts'
-import { endLogins, loginKey } from '../session/accounts.ts'
+import { endLogins, giveSecret, loginKey } from '../session/accounts.ts'
+import type { Reset } from '../session/accounts.ts'
 import { hasExternalSource } from '../session/external-ids.ts'
 import { faultOfLogin } from '../session/secret.ts'
 import { asWritten } from '../wire/exact-numbers.ts'
@@ -204,26 +205,24 @@ export class People {
     const secret = await this.#deps.hash(password)
     const card = await orderFrom(topics, uid, { kind: 'card' })
     if (!card.ok) return card
-    const order = { uid, secret, by: '', admin: by, serial: (card.value as UserCard).serial }
-    const changed =
-      login === before
-        ? await orderFrom(topics, loginKey(login), { kind: 'login-change', ...order })
-        : null
-    if (changed?.ok === false) return changed
-    const refused = changed?.value === 'ok' ? null : await this.#giveLogin(login, order)
+    const reset = { uid, login, secret, admin: by, serial: (card.value as UserCard | null)?.serial }
+    const given = login === before && (await giveSecret(topics, reset))
+    if (given instanceof Unanswered) return refusalOfUnanswered(given.why, loginKey(login))
+    const refused = given ? null : await this.#giveLogin(reset)
     if (refused !== null) return refused
-    const now = await endLogins(topics, { uid, login, secret })
+    const now = await endLogins(topics, reset)
     if (typeof now !== 'string') return refusalOf(now === null ? 'no-answer' : 'reset-meanwhile')
     return { ok: true, value: { uid, login: now, password } }
   }
 
   /** Null: the name leads to the account, and the account has it. */
-  async #giveLogin(login: string, order: { uid: UserId; secret: string; by: string }) {
+  async #giveLogin({ login, ...order }: Reset) {
     const { topics } = this.#deps
     const card = await orderFrom(topics, order.uid, { kind: 'card' })
     if (!card.ok) return card
+    if (card.value === null) return refusalOf('no-such-user', order.uid)
     const { level, serial } = card.value as UserCard
-    const move = { kind: 'login-move', ...order, level, serial, epoch: serial + 1 } as const
+    const move = { kind: 'login-move', ...order, by: '', level, serial, epoch: serial + 1 } as const
     const moved = await orderFrom(topics, loginKey(login), move)
     if (!moved.ok) return moved
     if (moved.value !== 'ok') return refusalOf('login-used', login)

@@ -62,6 +62,33 @@ export async function cardAfter(
   return undefined
 }
 
+/** A new password that no session of the user sets. */
+export interface Reset {
+  readonly uid: UserId
+  readonly login: string
+  readonly secret: string
+  /** That of the account when the reset was allowed. If another reset ends before this one arrives, the name refuses it. */
+  readonly serial: number | undefined
+  /** Who does it, for the audit log. */
+  readonly admin?: string
+}
+
+/** The first step of a reset. False: the name does not lead to that user, or another reset has overtaken this one. */
+export async function giveSecret(
+  topics: Pick<Topics, 'order'>,
+  { login, serial, ...change }: Reset,
+): Promise<boolean | Unanswered> {
+  const order = { kind: 'login-change', ...change, by: '' } as const
+  const changed = await topics.order(loginKey(login), serial ? { ...order, serial } : order)
+  if (changed instanceof Unanswered) return changed
+  if (changed === 'ok' || !serial) return changed === 'ok'
+  const card = await topics.order(change.uid, { kind: 'card' })
+  if (card instanceof Unanswered) return new Unanswered('no-owner') // nothing was changed yet
+  if (!isCard(card) || card.serial !== serial) return false
+  // With the same serial no reset has come in between. A rescue may have set the account back behind its name.
+  return giveSecret(topics, { ...change, login, serial: undefined })
+}
+
 /**
  * Ends all logins after a reset has given `secret` to the name `login`, and has the name refuse what they have still under way.
  * One of them may have changed password or name just before it ended: then the password is set again, and the next round ends

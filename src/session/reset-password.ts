@@ -1,23 +1,13 @@
 import { Unanswered } from '../edge/topics.ts'
 import type { Topics } from '../edge/topics.ts'
-import type { UserId } from '../ids/user-id.ts'
-import { cardOf, endLogins, loginKey, passwordToStore } from './accounts.ts'
+import { endLogins, giveSecret, passwordToStore } from './accounts.ts'
+import type { Reset } from './accounts.ts'
 import { inTime } from './deadline.ts'
 import type { RequestDeps } from './deadline.ts'
 import { isRefusal, malformed, policyRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { faultOfPassword, loginAndPassword, secretOf } from './secret.ts'
 import type { Session } from './session.ts'
-
-interface Reset {
-  readonly uid: UserId
-  readonly login: string
-  readonly secret: string
-  /** That of the account when the reset was allowed. If another reset ends before this one arrives, the name refuses it. */
-  readonly serial: number | undefined
-  /** Who does it, for the audit log. */
-  readonly admin?: UserId
-}
 
 const resetMeanwhile =
   'another reset has set the password at the same time; log in with that, or ask for a new code'
@@ -67,18 +57,14 @@ export async function replacePassword(
 }
 
 async function replace(
-  topics: Pick<Topics, 'ask' | 'order'>,
-  { login, serial, ...change }: Reset,
+  topics: Pick<Topics, 'order'>,
+  reset: Reset,
   notTheirs: Refusal,
 ): Promise<Refusal | null> {
-  const order = { kind: 'login-change', ...change, by: '' } as const
-  let changed = await topics.order(loginKey(login), serial ? { ...order, serial } : order)
-  // With the same serial no reset has come in between. A rescue has set the account back behind its name.
-  if (changed === 'denied' && (await cardOf({ topics }, change.uid))?.serial === serial)
-    changed = await topics.order(loginKey(login), order)
-  if (changed instanceof Unanswered) return refusal(changed.why)
-  if (changed !== 'ok') return notTheirs
-  const name = await endLogins(topics, { ...change, login })
+  const given = await giveSecret(topics, reset)
+  if (given instanceof Unanswered) return refusal(given.why)
+  if (!given) return notTheirs
+  const name = await endLogins(topics, reset)
   if (name === false) return refusal('denied', { reason: resetMeanwhile })
   return name === null ? refusal('no-answer') : null
 }

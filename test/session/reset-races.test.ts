@@ -206,3 +206,41 @@ test.each(['code', 'root', 'administrator'] as const)(
     expect(await nodeOf(w).logIn(`anna:${passwordIn(w, 'anna')}`)).toMatchObject({ uid: anna })
   },
 )
+
+test('of an account that is behind its name, the audit log tells of no new name', async () => {
+  const w = await annasWorld()
+  w.ask('nam:basic:anna', { kind: 'login-change', uid: anna, secret: 'first', by: '', epoch: 9 })
+  await nodeOf(w).resets.administrator()
+  const log = w.ask(auditName(w.now), { kind: 'audit-list', skip: 0, below: 0, limit: 9 })
+  expect(log).toMatchObject([{ what: 'set password', whom: anna }])
+  expect(JSON.stringify(log)).not.toContain('login name')
+})
+
+test('a right code is not called wrong if an account that is behind its name does not answer', async () => {
+  const w = await annasWorld()
+  w.ask('nam:basic:anna', { kind: 'login-change', uid: anna, secret: 'first', by: '', epoch: 9 })
+  const { resets } = nodeOf(w, ({ kind }) => kind === 'card' && 'lost')
+  expect(await resets.code()).toMatchObject({ error: 'no-owner' })
+  expect(await nodeOf(w).resets.code()).toBe('hers again')
+})
+
+test.each([
+  ['sets a password', (w: World) => nodeOf(w).change(':of her own')],
+  ['logs out everywhere', (w: World) => w.ask(anna, { kind: 'revoke', by: 'phone' })],
+])('no reset is refused because the user %s meanwhile', async (_, act) => {
+  for (const way of ['code', 'root', 'administrator'] as const) {
+    const w = await annasWorld()
+    addRoot(w)
+    let changes = 0
+    const { resets } = nodeOf(w, ({ kind }) => kind === 'login-change' && changes++ === 0 && act(w))
+    expect(await resets[way]()).toBe(passwordIn(w, 'anna'))
+  }
+})
+
+test('an operator who is overtaken by another reset sets the password all the same', async () => {
+  const w = await annasWorld()
+  let changes = 0
+  const overtake = () => changes++ === 0 && nodeOf(w).resets.code()
+  const { resets } = nodeOf(w, ({ kind }) => kind === 'login-change' && overtake())
+  expect(await resets.administrator()).toBe(passwordIn(w, 'anna'))
+})
