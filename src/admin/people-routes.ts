@@ -117,7 +117,7 @@ const routes: readonly Route[] = [
   [
     'DELETE',
     '/v1/topics/:topic',
-    (to, it) => to.deleteTopic(it.params['topic'] ?? '', it.by, whole(it.query['created'], 0)),
+    (to, it) => to.deleteTopic(it.params['topic'] ?? '', it.by, Number(it.query['created'] ?? 0)),
   ],
   [
     'POST',

@@ -237,7 +237,8 @@ export class People {
   }
 
   /** `created`: only if it has begun at this time. 0: whenever. */
-  deleteTopic(name: string, admin: string, created = 0): Promise<AdminAnswer<unknown>> {
+  async deleteTopic(name: string, admin: string, created = 0): Promise<AdminAnswer<unknown>> {
+    if (!Number.isFinite(created)) return refusalOf('bad-request', 'created is a time in ms')
     return this.#toTopic(name, { kind: 'close-topic', admin, created, evenUnreadable: true })
   }
 

@@ -11,7 +11,7 @@ import { Inspection } from '../../src/edge/inspection.ts'
 import { fndTopic, meTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
-import { anna, ben, own, people as fourPeople } from '../chat/world.ts'
+import { anna, ben, own, people as fourPeople, team } from '../chat/world.ts'
 
 test('a tag that anybody may set names no user', async () => {
   const eve = userIdFromBigInt(1_000n)
@@ -142,4 +142,20 @@ test.for(['users', 'push'] as const)('the key of a bot cannot have the scope %s'
   const create = (as: string) => apps.create({ note: '', scopes: [scope], as, perSecond: 1 }, 'kim')
   expect(await create('')).toMatchObject({ ok: true })
   expect(await create(anna)).toMatchObject({ error: 'bad-request' })
+})
+
+test('a deletion whose time cannot be read deletes no topic', async () => {
+  const w = fourPeople()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  const order = async (name: string, request: EntityRequest) => w.ask(name, request)
+  const people = new People({ topics: { order }, deliveries: {} } as unknown as PeopleDeps)
+  const app = Fastify()
+  onTestFinished(() => app.close())
+  peopleRoutes(app, { people: () => people, refuse: () => null })
+  const codes: number[] = []
+  for (const created of ['2027-01-02', w.now - 1, w.now]) {
+    const url = `/v1/topics/${team}?created=${created}`
+    codes.push((await app.inject({ method: 'DELETE', url })).statusCode)
+  }
+  expect(codes).toEqual([400, 404, 200])
 })
