@@ -71,7 +71,8 @@ export function readMachine(): Machine {
 /**
  * What V8 lets objects take that last. Its own figure includes the room for new objects, which on a large machine has 192 MiB
  * with Node 24, however small `--max-old-space-size` is. Of several such flags the last counts. Without one, that room is
- * 3 parts in 35 since Node 24, and 192 MiB at most. Before, it was too small to matter.
+ * 3 parts in 35 with Node 24, and 192 MiB at most. Before, it was too small to matter. Node 26 has half of that,
+ * so there the result is about 4 % too low, which is the safe side.
  */
 export function heapLimit(
   flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' '),
