@@ -43,6 +43,8 @@ export interface HeapRoomDeps {
   readonly post: Post
   /** The other members. */
   nodes(): Iterable<NodeIndex>
+  /** How many members may own partitions. */
+  dataNodes(): number
   /** True if this node owns a partition. Then the sessions of all nodes take memory here. */
   isOwner(): boolean
   /** What is open on this node, as an edge and as an owner. It visits every topic. */
@@ -55,7 +57,8 @@ export interface HeapRoomDeps {
 
 /**
  * The last bound on memory (P10): while the heap of this node or of any owner is full, users with many topics give way here,
- * and at the brim all do. Other bounds count one kind of thing, or one user. This one goes by what is measured (decisions/0028-a-full-heap-refuses.md).
+ * and at the brim all do. But one sick node must not stop the cluster: the brim of another node counts only while most are full.
+ * Other bounds count one kind of thing, or one user. This one goes by what is measured (decisions/0028-a-full-heap-refuses.md).
  */
 export class HeapRoom {
   readonly #deps: HeapRoomDeps
@@ -65,6 +68,8 @@ export class HeapRoom {
   readonly #closed: Counter
   readonly #gauge: Gauge
   readonly #watching: Cancel | undefined
+  /** Until when each other owner is believed to be full. */
+  readonly #fullOwners = new Map<NodeIndex, number>()
   /** The latest measurement, and what was admitted since. All times are monotonic ms. */
   #latest = { share: 0, at: 0 }
   #unmeasured = { share: 0, until: 0 }
@@ -111,7 +116,8 @@ export class HeapRoom {
 
   /** Whether a session may attach to anything new. */
   admitsAny(): boolean {
-    const fits = this.#deps.clock.monotonic() >= Math.max(this.#brimUntil, this.#ownerBrimUntil)
+    const now = this.#deps.clock.monotonic()
+    const fits = now >= this.#brimUntil && (now >= this.#ownerBrimUntil || !this.#areMostFull())
     if (!fits) this.#refused.add()
     return fits
   }
@@ -140,9 +146,15 @@ export class HeapRoom {
     this.#closers.push(close)
   }
 
-  heard([, fullMs, isAtBrim]: HeapMessage): void {
-    this.#ownerIsFullUntil = this.#deps.clock.monotonic() + believedMs
-    if (isAtBrim === true) this.#ownerBrimUntil = this.#ownerIsFullUntil
+  heard(from: NodeIndex, [, fullMs, isAtBrim]: HeapMessage): void {
+    const until = this.#deps.clock.monotonic() + believedMs
+    this.#fullOwners.set(from, until)
+    if (isAtBrim === true) {
+      this.#ownerBrimUntil = until
+      this.#startLooking() // it may have given up, and the others must hear whether it is full too
+    }
+    if (fullMs >= giveUpAfterMs && !this.#areMostFull()) return
+    this.#ownerIsFullUntil = until
     this.#closeHeavy(fullMs)
   }
 
@@ -156,10 +168,19 @@ export class HeapRoom {
     return this.#latest.share + this.#unmeasured.share >= fullShare
   }
 
-  /** A step lasts for `giveUpAfterMs` from its beginning, or from when the heap left the brim. */
+  /** True: the death of a full owner would cure nothing, for its topics would come to another. */
+  #areMostFull(): boolean {
+    const now = this.#deps.clock.monotonic()
+    for (const [node, until] of this.#fullOwners) if (now >= until) this.#fullOwners.delete(node)
+    const own = this.#fullSince !== null && this.#deps.isOwner() ? 1 : 0
+    return this.#fullOwners.size + own > this.#deps.dataNodes() / 2
+  }
+
+  /** A step lasts for `giveUpAfterMs` from its beginning, or from when this heap or that of an owner left the brim. */
   #lasts(since: number | null): since is number {
     if (since === null) return false
-    return this.#deps.clock.monotonic() < Math.max(since, this.#brimUntil) + giveUpAfterMs
+    const from = Math.max(since, this.#brimUntil, this.#ownerBrimUntil)
+    return this.#deps.clock.monotonic() < from + giveUpAfterMs
   }
 
   #measured(share: number): void {
@@ -172,6 +193,10 @@ export class HeapRoom {
     this.#brimUntil = this.#isAtBrim(share) ? Infinity : Math.min(this.#brimUntil, now)
     if (this.#brimUntil === Infinity)
       this.#warn('open topics fill the heap to the brim, so only root may attach to more')
+    this.#startLooking()
+  }
+
+  #startLooking(): void {
     if (this.#looking !== null || (!this.#lasts(this.#fullSince) && this.takesClients)) return
     this.#looking = this.#deps.timers.every(tellEveryMs, () => this.#look())
     this.#gauge.set(1)

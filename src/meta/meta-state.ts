@@ -89,6 +89,11 @@ export function dataMembers(state: MetaState): ClusterMember[] {
   return liveMembers(state).filter((member) => member.role !== 'edge')
 }
 
+/** Without a state a node knows only of itself. */
+export function countDataMembers(state: MetaState | null): number {
+  return state === null ? 1 : dataMembers(state).length
+}
+
 /** Without those who still join: they hold nothing yet, and may turn out to be edges. */
 export function joinedDataMembers(state: MetaState): ClusterMember[] {
   return dataMembers(state).filter((it) => it.state !== 'joining')

@@ -4,6 +4,7 @@ import { checkKeeper, filesOf } from './file-side.ts'
 import { GroupHost } from '../group/group-host.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
+import { countDataMembers } from '../meta/meta-state.ts'
 import type { ClusterClock } from '../peer/cluster-clock.ts'
 import type { Expulsion } from '../peer/handshake.ts'
 import type { PeerMembers } from '../peer/identity.ts'
@@ -251,6 +252,7 @@ export class FlotillaNode implements RunningNode {
       post: (to, m) => this.#peers.post(to, m as unknown as PeerMessage, mayWait(m)),
       waitingBytes: (node) => this.#peers.waitingBytes(node),
       nodes: () => this.#others(),
+      dataNodes: () => countDataMembers(this.#meta.state()),
       mayGrow: (partition) => this.#cluster.full.mayGrow(partition),
       logger: this.#deps.logger.child({ room: 'topic' }),
       presenceGraceMs: this.#config.options['presence-grace-ms'],

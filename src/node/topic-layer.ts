@@ -32,6 +32,8 @@ export interface TopicLayerDeps {
   readonly spans?: PublishSpans | null
   /** The other members. */
   nodes(): Iterable<NodeIndex>
+  /** How many members may own partitions. */
+  dataNodes(): number
   /** False: the disks of the partition are full. */
   mayGrow(partition: GroupId): boolean
   readonly clock: Clock
@@ -134,7 +136,7 @@ export class TopicLayer {
     if (this.#spans !== null) this.#spans.received(this.#self, from, m)
     this.#count(from, m)
     if (isForOwner[m[0]] === true) this.owner.receive(from, m as OwnerMessage)
-    else if (m[0] === topicKinds.heap) this.heapRoom.heard(m)
+    else if (m[0] === topicKinds.heap) this.heapRoom.heard(from, m)
     else this.hub.receive(from, m as EdgeMessage)
   }
 

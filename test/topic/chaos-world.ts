@@ -185,6 +185,7 @@ export class ChaosNode implements LinkEnd {
       partitions,
       post: (to, m) => this.up && links.post(this, to, m),
       nodes: () => Array.from({ length: world.count }, (_, i) => i + 1).filter((i) => i !== index),
+      dataNodes: () => world.count,
       waitingBytes: () => this.waitingBytes,
       mayGrow: () => this.mayGrow,
       clock: time,

@@ -15,6 +15,7 @@ function alone(heap = new SetHeap(), time = new VirtualTime(0)) {
     heap,
     post: () => true,
     nodes: () => [],
+    dataNodes: () => 1,
     isOwner: () => true,
     open: () => ({ topics: 10_000, listeners: 10_000 }),
     clock: time,
@@ -112,7 +113,7 @@ test('a heap that nothing frees refuses for a minute, and again only after it ha
 test('for a minute after an owner was full, long lists come back one by one', () => {
   const { room, time } = alone()
   const lists = (): number => [1, 2, 3].filter(() => room.admits(1_000, 1)).length
-  room.heard([47, 0])
+  room.heard(2, [47, 0])
   time.advance(believedMs)
   expect([lists(), room.admits(100, 1), room.admits(1_000)]).toEqual([1, true, true])
   time.advance(2_000)
@@ -125,7 +126,7 @@ test.each([-1, NaN, Infinity, null, undefined, 'x'])(
   'an owner that says %s touches no ordinary user, and is believed only for a moment',
   (fullMs) => {
     const { room, time, kept } = alone()
-    room.heard([47, fullMs] as HeapMessage)
+    room.heard(2, [47, fullMs] as HeapMessage)
     expect([room.admits(100), room.takesClients, time.waiting]).toEqual([true, true, 0])
     expect(Math.min(...kept)).toBeGreaterThanOrEqual(100)
     time.advance(believedMs)
@@ -237,13 +238,45 @@ test('a heap that something else than topics fills to the brim refuses no ordina
   expect(room.admitsAny()).toBe(true)
 })
 
+test('an owner that alone is at the brim touches no ordinary user of another node, and others only for a minute', async () => {
+  const { world, light, fill, make } = await cluster()
+  world.groups[1]!.elect(3)
+  world.node(1).heap.limitBytes = 200_000
+  for (let n = 1; n <= 90; n++) await make(light, n)
+  await fill(1, 0.95, 2_000)
+  const { heapRoom } = world.node(2).topics
+  expect([world.node(1).topics.heapRoom.admitsAny(), heapRoom.admits(101)]).toEqual([false, false])
+  expect([(await light.me()).code, await make(light, 91)]).toEqual([200, 200])
+  await world.settle(giveUpAfterMs + believedMs)
+  expect([await make(light, 92), heapRoom.admits(101)]).toEqual([200, true])
+})
+
+test('an owner that has given up says again that it is full when another comes to the brim, and sees when it has room', async () => {
+  const { world, heavy, light, fill, make } = await cluster()
+  world.groups[1]!.elect(3)
+  await fill(3, 0.82, 2 * giveUpAfterMs)
+  const back = closable(heavy.beside('a'))
+  for (const topic of groups) back.send(topic, { kind: 'sub' })
+  await world.settle()
+  world.node(1).heap.limitBytes = 10_000
+  await fill(1, 0.9, 2_000)
+  expect([await make(light, 1), back.hasEnded]).toEqual([503, true])
+  world.node(3).heap.share = 0.5
+  await world.settle(believedMs + 2_000)
+  expect(await make(light, 1)).toBe(200)
+})
+
 test.each([
-  ['the owner', 1],
+  ['one of two full owners', 1],
   ['the node of the sessions', 2],
 ])(
   'P10: while topics fill %s to the brim only root attaches, however long that lasts, and who is attached goes on',
   async (_, node) => {
     const { world, heavy, light, fill, make } = await cluster()
+    if (node === 1) {
+      world.groups[1]!.elect(3)
+      await fill(3, 0.8)
+    }
     const { heap, topics } = world.node(node)
     heap.limitBytes = 500_000
     const phone = closable(light.beside('a'))

@@ -162,6 +162,7 @@ export class WorldNode {
       partitions,
       post: (to, m) => !this.isDead && world.post(index, to, m),
       nodes: () => world.nodes.filter((n) => n.index !== index && n.up).map((n) => n.index),
+      dataNodes: () => world.nodes.length,
       waitingBytes: (to) => world.waiting.get(`${index} ${to}`) ?? 0,
       mayGrow: () => !world.isFull,
       clock: this.clock,
