@@ -46,6 +46,7 @@ const versions = [
   '0.3.28',
   '0.3.29',
   '0.3.30',
+  '0.3.31',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
