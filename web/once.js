@@ -132,7 +132,7 @@
         // A call that begins later would surprise people.
         const isPassing = passing.includes(error.code) && !message.head?.webrtc
         if (!isVoid) noteRefusal(tinode, message, error)
-        if (!isVoid && (!isPassing || isOver())) throw error
+        if (!isVoid && !isPassing) throw error
         if (isVoid) {
           Object.assign(message, { _key: newProducer(), _tried: false })
           isRenewed = true
@@ -141,7 +141,8 @@
         round.isHeld = true
         held.add(message)
         // The SDK waits for 30 s, and some lines take longer. What comes late answers the next attempt: it has the same id.
-        if (error.code !== 504) await new Promise((resolve) => setTimeout(resolve, pauseMs))
+        if (error.code !== 504 && !isOver()) await new Promise((resolve) => setTimeout(resolve, pauseMs))
+        // Also without a connection: the earlier ones may go on with the next, and this one must stay behind them.
         await Promise.allSettled(earlier)
         held.delete(message)
         if (isOver()) throw error

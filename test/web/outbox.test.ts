@@ -13,10 +13,14 @@ const texts = (count: number): string[] => Array.from({ length: count }, (_, i) 
 /** A browser: its tabs share the messages on the device, and hear each other. */
 class Device {
   readonly rows = new Map<number, any>()
+  /** Ranges of messages that were deleted. */
+  readonly deleted: { low: number }[] = []
   readonly #listeners: { onmessage?: (event: object) => void }[] = []
 
-  /** A tab with the chat open. Its pauses take no time. */
-  async tab(): Promise<Tab> {
+  /** A tab with the chat open. Its pauses take no time, unless `setTimeout` keeps them. */
+  async tab(
+    setTimeout: (then: () => void) => unknown = (then) => queueMicrotask(then),
+  ): Promise<Tab> {
     const listeners = this.#listeners
     class BroadcastChannel {
       onmessage?: (event: object) => void
@@ -27,13 +31,13 @@ class Device {
         for (const other of listeners) if (other !== this) other.onmessage?.({ data })
       }
     }
-    const globals = { BroadcastChannel, setTimeout: (then: () => void) => queueMicrotask(then) }
+    const globals = { BroadcastChannel, setTimeout }
     const IDBKeyRange = { bound: () => {} }
     const { tinode, said } = loggedInPage(['once.js', 'uploads.js'], globals, { IDBKeyRange })
     Object.assign(tinode._db, {
       db: { transaction: () => ({ objectStore: () => this.#table, commit: () => {} }) },
       remMessages: (_topic: string, seq: number) => this.rows.delete(seq),
-      readDelLog: async () => [],
+      readDelLog: async () => this.deleted,
       updTopic: () => {},
       updMessageStatus: () => {},
     })
@@ -87,6 +91,15 @@ class Tab {
     this.chat._attached = true
     void this.chat.sendWaiting()
     await setImmediate()
+  }
+
+  /** The connection breaks, and a moment later there is a new one. */
+  async reconnect(): Promise<void> {
+    this.underWay.length = 0
+    this.#tinode._connection.onDisconnect(Object.assign(new Error('broken'), { code: 503 }))
+    await setImmediate()
+    this.#tinode._authenticated = true
+    await this.goOn()
   }
 
   /** Answers the earliest of what is under way. */
@@ -185,3 +198,17 @@ test('a key that has replaced a useless one is on the device', async () => {
   await later.goOn()
   expect(later.underWay[0]!.extra).toEqual(first.underWay[0]!.extra)
 })
+
+test.for([0, 4])(
+  'an outbox keeps its order if the line breaks after %i refusals',
+  async (count) => {
+    const pauses: (() => void)[] = []
+    const tab = await new Device().tab((then) => pauses.push(then))
+    await tab.write(...texts(50))
+    await tab.answer(count, 503)
+    await tab.reconnect()
+    for (const end of pauses) end()
+    await setImmediate()
+    expect([await tab.storeAll(), tab.said]).toEqual([texts(50), []])
+  },
+)
