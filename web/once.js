@@ -68,8 +68,10 @@
   /** By topic, the latest round, until it has ended. @type {Map<string, Round>} */
   const rounds = new Map()
 
-  /** @param {string} topic @returns {Round} */
-  const roundFor = (topic) => {
+  /** @param {Message} message @returns {Round} */
+  const roundFor = ({ topic, head }) => {
+    // A call waits for nothing: it would ring when its caller has long given up.
+    if (head?.webrtc) return { ends: [], open: 0, isHeld: false }
     const last = rounds.get(topic)
     if (last && !last.isHeld && last.ends.length < maxPerRound) return last
     const round = { before: last && Promise.allSettled(last.ends), ends: [], open: 0, isHeld: false }
@@ -156,7 +158,7 @@
   /** @param {Message} message @param {any[]} args */
   Tinode.prototype.publishMessage = function (message, ...args) {
     if (message._key === undefined) return publishMessage.call(this, message, ...args)
-    const round = roundFor(message.topic)
+    const round = roundFor(message)
     round.open++
     const end = sendOnce(this, message, args, round).finally(() => {
       if (--round.open === 0 && rounds.get(message.topic) === round) rounds.delete(message.topic)

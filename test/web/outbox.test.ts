@@ -212,3 +212,13 @@ test.for([0, 4])(
     expect([await tab.storeAll(), tab.said]).toEqual([texts(50), []])
   },
 )
+
+test('a call does not wait for a message that is stuck: it would ring when nobody calls any more', async () => {
+  const tab = await new Device().tab(() => {})
+  await tab.write('stuck')
+  await tab.answer(1, 507)
+  const call = Object.assign(tab.chat.createMessage('call'), { head: { webrtc: 'started' } })
+  void tab.chat.publishDraft(call)
+  await setImmediate()
+  expect(await tab.storeAll()).toEqual(['call'])
+})
