@@ -79,9 +79,6 @@
     return round
   }
 
-  /** Messages that wait for their round, or for their next attempt. People can take them back. @type {WeakSet<Message>} */
-  const held = new WeakSet()
-
   /** So a later page knows what has become of a message. @param {any} tinode @param {Message} message */
   const keep = (tinode, message) => {
     if (message.seq !== undefined && !message._cancelled) tinode._db.addMessage(message)
@@ -113,9 +110,7 @@
       !tinode.isAuthenticated() ||
       !tinode.getTopic(message.topic)?.isSubscribed()
     if (round.before) {
-      held.add(message)
       await round.before
-      held.delete(message)
       if (isOver()) throw new Error('it was taken back, or its chat is not connected')
     }
     let isRenewed = false
@@ -130,7 +125,7 @@
         return answer
       } catch (/** @type {any} */ error) {
         // The clock was wrong when the key was made, or the server has forgotten its producer: nothing is stored.
-        const isVoid = isFirst && !isRenewed && [400, 409].includes(error.code)
+        const isVoid = isFirst && !isRenewed && !message._cancelled && [400, 409].includes(error.code)
         // A call that begins later would surprise people.
         const isPassing = passing.includes(error.code) && !message.head?.webrtc
         if (!isVoid) noteRefusal(tinode, message, error)
@@ -141,19 +136,14 @@
           continue
         }
         round.isHeld = true
-        held.add(message)
         // The SDK waits for 30 s, and some lines take longer. What comes late answers the next attempt: it has the same id.
         if (error.code !== 504 && !isOver()) await new Promise((resolve) => setTimeout(resolve, pauseMs))
         // Also without a connection: the earlier ones may go on with the next, and this one must stay behind them.
         await Promise.allSettled(earlier)
-        held.delete(message)
         if (isOver()) throw error
       }
     }
   }
-
-  /** @param {Message} message */
-  const isHeld = (message) => held.has(message)
 
   /** @param {Message} message @param {any[]} args */
   Tinode.prototype.publishMessage = function (message, ...args) {
@@ -180,5 +170,5 @@
     return message
   }
 
-  Object.assign(flotilla, { serverNow, isHeld, newProducer, noteRefusal, sameAgain })
+  Object.assign(flotilla, { serverNow, newProducer, noteRefusal, sameAgain })
 })()

@@ -9,7 +9,8 @@
    * @typedef {{ isBusy?: boolean, upload: (...args: any[]) => Promise<string>, cancel: () => void }} Uploader
    * @typedef {{ ent?: { data?: { _processing?: boolean } }[] }} Content
    * @typedef {{ seq: number, ts: Date, head?: { webrtc?: string, replace?: string }, content?: Content,
-   *   _uploader?: Uploader, _failed?: boolean, _sending?: boolean, _refused?: boolean, _key?: object }} Message
+   *   _uploader?: Uploader, _failed?: boolean, _sending?: boolean, _refused?: boolean, _cancelled?: boolean,
+   *   _key?: object }} Message
    */
   const { flotilla, tinode: sdk } = /** @type {any} */ (window)
   const { Tinode } = sdk
@@ -94,7 +95,6 @@
     const isIt = (/** @type {Message} */ it) => JSON.stringify(it._key) === key
     const message = topic?._messages.buffer.find(isIt)
     if (!message || message.seq < firstWaiting) return
-    if (message._sending && !flotilla.isHeld(message)) return // too late
     // Before a login the SDK cancels nothing: it does not know whose messages it has.
     message._cancelled = true
     topic._messages.filter((/** @type {Message} */ it) => it !== message)
@@ -103,7 +103,7 @@
 
   /** @param {any} topic */
   const tellOtherTabs = (topic) => {
-    const { cancelSend, flushMessage } = topic
+    const { cancelSend, flushMessage, swapMessageId } = topic
     topic._getQueuedSeqId = () => {
       const taken = Math.max(topic._queuedSeqId, firstFree)
       topic._queuedSeqId = taken + 1
@@ -118,11 +118,16 @@
     /** @param {number} seq */
     topic.cancelSend = (seq) => {
       const message = topic.findMessage(seq)
-      // The app would ask the server to delete it.
-      if (message && flotilla.isHeld(message)) message._sending = false
+      // The app would only hide one that is under way, and it would go again and again.
+      if (message) message._sending = false
       const isCancelled = cancelSend.call(topic, seq)
       if (isCancelled) tell(message)
       return isCancelled
+    }
+    /** It is stored. If it was taken back too late, it shows again. @param {Message} message @param {number} seq */
+    topic.swapMessageId = (message, seq) => {
+      if (message._cancelled) topic._messages.put(Object.assign(message, { _cancelled: false }))
+      swapMessageId.call(topic, message, seq)
     }
     /** At "Retry" the app makes a new message in its place. @param {number} seq */
     topic.flushMessage = (seq) => {

@@ -222,3 +222,19 @@ test('a call does not wait for a message that is stuck: it would ring when nobod
   await setImmediate()
   expect(await tab.storeAll()).toEqual(['call'])
 })
+
+test.for([
+  [503, []],
+  [202, [1]],
+] as const)('a message that is taken back on its way, and then gets %i', async ([code, seqs]) => {
+  const device = new Device()
+  const tab = await device.tab()
+  await tab.write('m0')
+  expect(tab.chat.cancelSend(firstWaiting)).toBe(true)
+  await tab.answer(1, code)
+  const shown: [number, number][] = []
+  tab.chat.messages((it: any) => shown.push([it.seq, tab.chat.msgStatus(it)]))
+  const sent = 50
+  expect([tab.underWay, [...device.rows.keys()]]).toEqual([[], seqs])
+  expect(shown).toEqual(seqs.map((seq) => [seq, sent]))
+})

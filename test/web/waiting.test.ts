@@ -48,7 +48,7 @@ async function look(messages: Message[]): Promise<string[]> {
       return 'usrAnn'
     }
   }
-  const flotilla = { app: { tinode: new Tinode() }, isHeld: () => false, say: String }
+  const flotilla = { app: { tinode: new Tinode() }, say: String }
   let next = async (): Promise<void> => {}
   runInNewContext(readFileSync(join(root, 'web/uploads.js'), 'utf8'), {
     window: { flotilla, tinode: { Tinode }, addEventListener: () => {} },
