@@ -118,6 +118,8 @@ const onceChanges = [
   ],
   // Of more than 24 that waited, a later page loaded and sent only the last ones.
   ['l<=0||r.length<l?', 'l<=0||r.filter(e=>e.seq<0xfffffff).length<l?'],
+  // The app notes a call that has failed as deleted. On each later page that took the place of what waited under its number.
+  ['e.forEach(e=>{this._messages.put({seq:e.low,', 'e.forEach(e=>{e.low<o&&this._messages.put({seq:e.low,'],
   // An edit that waited was never sent, and a later page showed it as if it had been.
   ['this.messages(e,o,void 0,t)', 'this._messages.buffer.filter(e=>e.seq>=o&&!e._deleted).forEach(s=>e.call(t,s))'],
   ['_maybeUpdateMessageVersionsCache(e){', '_maybeUpdateMessageVersionsCache(e){if(e.seq>=o)return;'],

@@ -238,3 +238,12 @@ test.for([
   expect([tab.underWay, [...device.rows.keys()]]).toEqual([[], seqs])
   expect(shown).toEqual(seqs.map((seq) => [seq, sent]))
 })
+
+test('a later page sends a message that waits under the number of a deleted one', async () => {
+  const device = new Device()
+  device.deleted.push({ low: firstWaiting }) // as the app does with a call that has failed
+  await (await device.tab()).write('m0')
+  const later = await device.tab()
+  await later.goOn()
+  expect(await later.storeAll()).toEqual(['m0'])
+})
