@@ -57,6 +57,9 @@ const retryChange = [
   'const old=s?.flushMessage(e.seq);if(!old)return;const i=flotilla.sameAgain(s,old);',
 ]
 
+/** The app failed at a call that was refused, and went on as if it rang: `[of the app, ours]`. */
+const refusedCallChange = ['e=>e.code<200||e.code>=300||!e.params', 'e=>!e||e.code>=300||!e.params']
+
 /** English texts that do not tell newcomers how to begin: `[of the app, ours]`. */
 const textChanges = [
   ['List like email:alice@example.com, tel:17025550003...', 'Login name of a friend'],
@@ -272,6 +275,7 @@ export function changedScript(file, original, version) {
     for (const [old, by] of [...pushChanges, ...userChanges, ...returnChanges, retryChange, resetChange])
       text = replaced(text, old, by)
     for (const change of [...passwordChanges, ...rightsChanges]) text = replaced(text, ...change)
+    text = replaced(text, ...refusedCallChange)
     text = replaced(text, ...elementChange)
     text = replaced(text, ...escapeChange)
     text = replaced(text, ...pictureChange)

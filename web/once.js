@@ -93,11 +93,11 @@
    * @param {any} tinode @param {Message} message @param {Error & { code?: number }} error
    */
   const noteRefusal = (tinode, message, { code = 0, message: reason }) => {
-    const isRefused = refusing.includes(code) || isKeyRefused(code, reason)
-    // A call says itself what has failed.
-    if (!isRefused || message._cancelled || message.head?.webrtc) return
-    message._refused = true
-    keep(tinode, message)
+    // A call never goes again, whatever it has met. The app removes it.
+    const isCall = message.head?.webrtc !== undefined
+    const isRefused = isCall ? tinode.isAuthenticated() : refusing.includes(code) || isKeyRefused(code, reason)
+    if (!isRefused || message._cancelled) return
+    if (!isCall) keep(tinode, Object.assign(message, { _refused: true }))
     flotilla.app?.handleError(flotilla.say('Not sent: {reason}', { reason }), 'err')
   }
 

@@ -247,3 +247,12 @@ test('a later page sends a message that waits under the number of a deleted one'
   await later.goOn()
   expect(await later.storeAll()).toEqual(['m0'])
 })
+
+test.for([403, 486, 503])('a call that gets %i says why, and does not go again', async (code) => {
+  const tab = await new Device().tab()
+  const call = Object.assign(tab.chat.createMessage('call'), { head: { webrtc: 'started' } })
+  void tab.chat.publishDraft(call)
+  await setImmediate()
+  await tab.answer(1, code)
+  expect([tab.underWay, tab.said]).toEqual([[], [`Not sent: because (${code})`]])
+})
