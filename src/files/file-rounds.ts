@@ -11,7 +11,7 @@ import type { SweepGuard } from './sweep-guard.ts'
 export interface FileRoundsDeps {
   readonly store: FileStore
   readonly checks: Pick<FileChecks, 'open' | 'due'>
-  readonly guard: Pick<SweepGuard, 'allows'>
+  readonly guard: Pick<SweepGuard, 'heardUntil'>
   /** Partitions of which this node has rows or copies. */
   partitions(): Iterable<GroupId>
   /** True if some work could not be done at once. */
@@ -179,7 +179,7 @@ export class FileRounds {
     const maySweep = isOwner && this.#maySweep(partition, term)
     const checked = this.#deps.checks.due(partition)
     const known = new Map<FileId, FileFacts>()
-    const due: FileId[] = []
+    const due = new Map<FileId, Manifest>()
     const last = this.#lastVisits.get(partition)
     const applied = this.#deps.applied(partition)
     const isStillEmpty = last?.files === 0 && applied !== undefined && applied === last.applied
@@ -190,14 +190,15 @@ export class FileRounds {
       visit.files++
       visit.hasUnused ||= isFileUnused(manifest)
       const isDue = maySweep && isFileDue(manifest, clock.now(), graceMs)
-      if (isDue && clock.isInDoubt !== true) due.push(file)
+      if (isDue && clock.isInDoubt !== true) due.set(file, manifest)
       else if (manifest.file !== undefined) known.set(file, manifest.file)
     }
     // A restore fills an empty partition and its outboxes without a new term.
     if (visit.files === 0) this.#owned.delete(partition)
     const swept: FileId[] = []
-    const isAllowed = due.length > 0 && (await this.#deps.guard.allows(this.#newsMs))
-    for (const file of isAllowed ? due : []) {
+    const heardUntil = due.size > 0 ? await this.#deps.guard.heardUntil(this.#newsMs) : -Infinity
+    for (const [file, manifest] of due) {
+      if (!isFileDue(manifest, heardUntil, graceMs)) continue
       if ((await this.#deps.ask(file, { kind: 'file-sweep', graceMs })) === true) swept.push(file)
     }
     this.#swept.add(swept.length)

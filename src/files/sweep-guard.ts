@@ -16,13 +16,16 @@ const askedAtOnce = 16
 
 /**
  * A file hears from the outbox of another partition that a message names it. While that partition has no owner, or one that is
- * cut off, the file looks unused. So no file is removed unless all partitions answer.
+ * cut off, the file looks unused. And one that answers may only just be back. So a file is removed only if all partitions have
+ * answered when it was due, and again after their outboxes have had time to deliver.
  */
 export class SweepGuard {
   readonly #deps: SweepGuardDeps
   readonly #postponed: Counter
-  /** Since when they answer again, monotonic ms. Infinity: one did not, when they were last asked. */
-  #since = -Infinity
+  /** Answers of all, after which outboxes get their time. `at`: monotonic ms. Null: none yet, or one was silent since. */
+  #answers: { readonly now: number; readonly at: number } | null = null
+  #heardUntil = -Infinity
+  #isSilent = false
   /** The last answers count until then, monotonic ms. */
   #knownUntil = -Infinity
 
@@ -34,30 +37,40 @@ export class SweepGuard {
     )
   }
 
-  /** `newsMs`: how long outboxes get to deliver after an outage. Answers count for a tenth of that, so a round seldom asks twice. */
-  async allows(newsMs: number): Promise<boolean> {
+  /**
+   * What was named before this time has been told to its files, ms. `newsMs`: how long outboxes get to deliver. Answers count for
+   * a tenth of that, so a round seldom asks twice.
+   */
+  async heardUntil(newsMs: number): Promise<number> {
     const { clock } = this.#deps
-    if (clock.monotonic() >= this.#knownUntil) {
-      await this.#askAll()
-      this.#knownUntil = clock.monotonic() + newsMs / 10
+    if (clock.monotonic() < this.#knownUntil) return this.#heardUntil
+    const silent = await this.#firstSilent()
+    const at = clock.monotonic()
+    this.#knownUntil = at + newsMs / 10
+    if (silent !== undefined) this.#postpone(silent)
+    else if (this.#answers === null || at - this.#answers.at >= newsMs) {
+      this.#heardUntil = this.#answers?.now ?? -Infinity
+      this.#answers = { now: clock.now(), at }
     }
-    return clock.monotonic() - this.#since >= newsMs
+    this.#isSilent = silent !== undefined
+    return this.#heardUntil
   }
 
-  async #askAll(): Promise<void> {
-    const { clock, logger, partitions } = this.#deps
-    const left = Array.from({ length: partitions }, (_, at) => at + 1)
+  async #firstSilent(): Promise<GroupId | undefined> {
+    const left = Array.from({ length: this.#deps.partitions }, (_, at) => at + 1)
     while (left.length > 0) {
       const asked = left.splice(0, askedAtOnce)
       const answers = await Promise.all(asked.map((it) => this.#deps.isAnswering(it)))
-      const partition = asked[answers.indexOf(false)]
-      if (partition === undefined) continue
-      this.#postponed.add()
-      if (this.#since !== Infinity)
-        logger.warn({ partition }, 'unused files stay until this partition answers')
-      this.#since = Infinity
-      return
+      if (answers.includes(false)) return asked[answers.indexOf(false)]
     }
-    this.#since = Math.min(this.#since, clock.monotonic())
+    return undefined
+  }
+
+  #postpone(partition: GroupId): void {
+    this.#postponed.add()
+    if (!this.#isSilent)
+      this.#deps.logger.warn({ partition }, 'unused files stay until this partition answers')
+    this.#answers = null
+    this.#heardUntil = -Infinity
   }
 }

@@ -23,7 +23,7 @@ function roundsOf(changes: Rounds): FileRounds {
   return new FileRounds({
     partitions: () => [1, 2, 3] as GroupId[],
     checks: { open: [], due: () => null },
-    guard: { allows: async () => true },
+    guard: { heardUntil: async () => Infinity },
     isBehind: () => false,
     applied: () => undefined,
     ownedInTerm: () => 1,
