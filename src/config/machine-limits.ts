@@ -70,17 +70,27 @@ export function readMachine(): Machine {
 
 /**
  * What V8 lets objects take that last. Its own figure includes the room for new objects, which on a large machine has 192 MiB
- * with Node 24, however small `--max-old-space-size` is. Of several such flags the last counts. Without one, that room is
- * 3 parts in 35 with Node 24, and 192 MiB at most. Before, it was too small to matter. Node 26 has half of that,
+ * with Node 24, however small the rest is. A flag may say either part; of several of one name the last counts. Without one, that
+ * room is 3 parts in 35 with Node 24, and 192 MiB at most. Before, it was too small to matter. Node 26 has half of that,
  * so there the result is about 4 % too low, which is the safe side.
  */
 export function heapLimit(
   flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' '),
   ofV8 = getHeapStatistics().heap_size_limit,
   node = Number.parseInt(process.versions.node),
+  memoryBytes = memoryLimit(),
 ): number {
-  const said = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1]
-  if (Number(said) > 0) return Math.min(ofV8, Number(said) * mebibyte)
+  const said = (flag: string): number => {
+    const all = flags.replaceAll('_', '-').matchAll(new RegExp(`--${flag}[= ]([\\d.]+)`, 'g'))
+    return Number([...all].at(-1)?.[1]) || Infinity
+  }
+  const byShare = Math.floor((memoryBytes * said('max-old-space-size-percentage')) / 100)
+  // Node prefers the percentage. But an edge inherits that, and must keep to the size that it is given.
+  const old = Math.min(said('max-old-space-size') * mebibyte, byShare)
+  if (old < Infinity) return Math.min(ofV8, old)
+  // V8 rounds a semi-space up to a power of two, and counts three.
+  const young = 3 * 2 ** Math.ceil(Math.log2(said('max-semi-space-size'))) * mebibyte
+  if (young < ofV8) return ofV8 - young
   return node < 24 ? ofV8 : ofV8 - Math.min(Math.floor((3 * ofV8) / 35), 192 * mebibyte)
 }
 

@@ -79,3 +79,17 @@ test.each([
     expect(warnings.filter((warning) => warning.includes('of memory'))).toEqual(said)
   },
 )
+
+test.each([
+  ['--max-semi-space-size=64', 20, 4_288, 4_096],
+  ['--max-semi-space-size=100', 24, 4_480, 4_096],
+  ['--max-semi-space-size=100 --max_semi_space_size=1', 24, 4_099, 4_096],
+  ['--max-old-space-size=200 --max-semi-space-size=100', 24, 584, 200],
+  ['--max-old-space-size-percentage=10', 22, 448, 400],
+  ['--max-old-space-size-percentage 2.5', 24, 292, 100],
+  ['--max-old-space-size-percentage=10 --max-semi-space-size=128', 24, 784, 400],
+  // An edge keeps to the size that its data node gives it, although Node prefers the percentage.
+  ['--max-old-space-size-percentage=10 --max-old-space-size=200', 24, 592, 200],
+])('with "%s" Node %d says %d MiB, of which %d count', (flags, node, says, mebibytes) =>
+  expect(heapLimit(flags, says * 2 ** 20, node, 4_000 * 2 ** 20)).toBe(mebibytes * 2 ** 20),
+)
