@@ -195,20 +195,20 @@ export class People {
    */
   async resetPassword(who: string, by: string, said?: string): Promise<AdminAnswer<NewPassword>> {
     const { topics } = this.#deps
-    const found = await this.account(who)
+    const password = randomPassword()
+    const secret = await this.#deps.hash(password)
+    const found = await this.#toUser(who, { kind: 'card' })
     if (!found.ok) return found
-    const { uid, login: before } = found.value
+    const card = found.value as UserCard
+    const { uid, serial, login: before = '' } = card
     if (before === '') return refusalOf('no-login', who)
     const login = normalName(said ?? before)
     if (login !== before && faultOfLogin(login, 2) !== null) return refusalOf('bad-login', login)
-    const password = randomPassword()
-    const secret = await this.#deps.hash(password)
-    const card = await orderFrom(topics, uid, { kind: 'card' })
-    if (!card.ok) return card
-    const reset = { uid, login, secret, admin: by, serial: (card.value as UserCard | null)?.serial }
-    const given = login === before && (await giveSecret(topics, reset))
+    const reset = { uid, login, secret, admin: by, serial }
+    const given = login === before ? await giveSecret(topics, reset) : card
     if (given instanceof Unanswered) return refusalOfUnanswered(given.why, loginKey(login))
-    const refused = given ? null : await this.#giveLogin(reset)
+    if (given === null) return refusalOf('no-such-user', who)
+    const refused = given === 'ok' ? null : await this.#giveLogin(reset, given)
     if (refused !== null) return refused
     const now = await endLogins(topics, reset)
     if (typeof now !== 'string') return refusalOf(now === null ? 'no-answer' : 'reset-meanwhile')
@@ -216,14 +216,9 @@ export class People {
   }
 
   /** Null: the name leads to the account, and the account has it. */
-  async #giveLogin({ login, ...order }: Reset) {
-    const { topics } = this.#deps
-    const card = await orderFrom(topics, order.uid, { kind: 'card' })
-    if (!card.ok) return card
-    if (card.value === null) return refusalOf('no-such-user', order.uid)
-    const { level, serial } = card.value as UserCard
+  async #giveLogin({ login, ...order }: Reset, { level, serial }: UserCard) {
     const move = { kind: 'login-move', ...order, by: '', level, serial, epoch: serial + 1 } as const
-    const moved = await orderFrom(topics, loginKey(login), move)
+    const moved = await orderFrom(this.#deps.topics, loginKey(login), move)
     if (!moved.ok) return moved
     if (moved.value !== 'ok') return refusalOf('login-used', login)
     const after = await this.account(order.uid)

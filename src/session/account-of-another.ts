@@ -22,6 +22,10 @@ const withoutLogin = refusal('denied', {
 const nameOfAnother = refusal('denied', {
   reason: 'the login name does not lead to this account; use flotilla users reset-password',
 })
+const overtaken = refusal('denied', {
+  reason:
+    'somebody else has changed the password or the login name at the same time; repeat this if your password should hold',
+})
 
 /** `{acc}` for more than one's own login: root suspends or resumes a user, or sets their password (protocol.md 2.4). */
 export async function administerAccount(
@@ -81,7 +85,8 @@ async function setPassword(
   if (!login) return withoutLogin
   if (said.login !== '' && said.login !== login) return notOffered
   const change = { uid, login, secret, serial: card.serial, admin: session.uid }
-  const why = await replacePassword(deps, change, nameOfAnother)
+  const refusals = { notTheirs: nameOfAnother, overtaken, undone: overtaken }
+  const why = await replacePassword(deps, change, refusals)
   if (why !== null) return why
   session.reply(body.id ?? undefined, undefined, 200, 'ok')
 }

@@ -73,20 +73,24 @@ export interface Reset {
   readonly admin?: string
 }
 
-/** The first step of a reset. False: the name does not lead to that user, or another reset has overtaken this one. */
+/**
+ * The first step of a reset. If the name refuses it: the card as it is now. With another serial something has overtaken this reset;
+ * with the same, the name does not lead to that user.
+ */
 export async function giveSecret(
   topics: Pick<Topics, 'order'>,
   { login, serial, ...change }: Reset,
-): Promise<boolean | Unanswered> {
+): Promise<'ok' | UserCard | null | Unanswered> {
   const order = { kind: 'login-change', ...change, by: '' } as const
   const changed = await topics.order(loginKey(login), serial ? { ...order, serial } : order)
-  if (changed instanceof Unanswered) return changed
-  if (changed === 'ok' || !serial) return changed === 'ok'
+  if (changed === 'ok' || changed instanceof Unanswered) return changed
   const card = await topics.order(change.uid, { kind: 'card' })
   if (card instanceof Unanswered) return new Unanswered('no-owner') // nothing was changed yet
-  if (!isCard(card) || card.serial !== serial) return false
+  if (!isCard(card)) return null
+  if (card.serial !== serial) return card
   // With the same serial no reset has come in between. A rescue may have set the account back behind its name.
-  return giveSecret(topics, { ...change, login, serial: undefined })
+  const again = await topics.order(loginKey(login), order)
+  return again === 'ok' || again instanceof Unanswered ? again : card
 }
 
 /**

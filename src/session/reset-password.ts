@@ -9,8 +9,20 @@ import type { Refusal } from './refusal.ts'
 import { faultOfPassword, loginAndPassword, secretOf } from './secret.ts'
 import type { Session } from './session.ts'
 
-const resetMeanwhile =
-  'another reset has set the password at the same time; log in with that, or ask for a new code'
+const resetMeanwhile = refusal('denied', {
+  reason:
+    'another reset has set the password at the same time; log in with that, or ask for a new code',
+})
+
+/** What a reset is answered if it fails. */
+interface ResetRefusals {
+  /** The name does not lead to the user. */
+  readonly notTheirs: Refusal
+  /** Another reset, or a new name, came before this one had set its password. */
+  readonly overtaken: Refusal
+  /** Another reset came after that. */
+  readonly undone: Refusal
+}
 
 /**
  * Sets a new password for whoever has the code that was sent to their address (protocol.md 8.6). `code`:
@@ -39,19 +51,21 @@ export async function resetPassword(
   if (isRefusal(who)) return who
   const { uid, login, serial } = who
   if (parts.login !== '' && parts.login !== login) return failed
-  return replacePassword(deps, { uid, login, serial, secret: hashed }, failed)
+  // The reset that has overtaken this one has ended its code.
+  const refusals = { notTheirs: failed, overtaken: failed, undone: resetMeanwhile }
+  return replacePassword(deps, { uid, login, serial, secret: hashed }, refusals)
 }
 
 /**
- * Gives `secret` to the login name, and ends all logins of its user. `notTheirs`: the answer if the name does not lead to that user.
+ * Gives `secret` to the login name, and ends all logins of its user.
  * Half a reset would leave a thief their chance, so it goes on after the deadline.
  */
 export async function replacePassword(
   deps: RequestDeps,
   reset: Reset,
-  notTheirs: Refusal,
+  refusals: ResetRefusals,
 ): Promise<Refusal | null> {
-  const work = replace(deps.unhurried.topics, reset, notTheirs)
+  const work = replace(deps.unhurried.topics, reset, refusals)
   const why = await inTime(deps, deps.owed.until(work, { request: 'revoke', entity: reset.uid }))
   return why === undefined ? refusal('no-answer') : why
 }
@@ -59,12 +73,12 @@ export async function replacePassword(
 async function replace(
   topics: Pick<Topics, 'order'>,
   reset: Reset,
-  notTheirs: Refusal,
+  { notTheirs, overtaken, undone }: ResetRefusals,
 ): Promise<Refusal | null> {
   const given = await giveSecret(topics, reset)
   if (given instanceof Unanswered) return refusal(given.why)
-  if (!given) return notTheirs
+  if (given !== 'ok') return given?.serial === reset.serial ? notTheirs : overtaken
   const name = await endLogins(topics, reset)
-  if (name === false) return refusal('denied', { reason: resetMeanwhile })
+  if (name === false) return undone
   return name === null ? refusal('no-answer') : null
 }

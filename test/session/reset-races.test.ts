@@ -100,7 +100,7 @@ test('of two resets that take turns, one holds and the other is refused', async 
     const w = await annasWorld()
     const byCode = stepwise(w, ({ resets }) => resets.code())
     const byAdmin = stepwise(w, ({ resets }) => resets.administrator())
-    await byAdmin.steps(2) // these only read
+    await byAdmin.steps(1) // this only reads
     await byCode.steps(lead)
     while ((await byCode.steps(1)) && (await byAdmin.steps(1)));
     const answers = [await byCode.end(), await byAdmin.end()]
@@ -243,4 +243,29 @@ test('an operator who is overtaken by another reset sets the password all the sa
   const overtake = () => changes++ === 0 && nodeOf(w).resets.code()
   const { resets } = nodeOf(w, ({ kind }) => kind === 'login-change' && overtake())
   expect(await resets.administrator()).toBe(passwordIn(w, 'anna'))
+})
+
+test('root who is overtaken by another reset hears that, and the later password holds', async () => {
+  const w = await annasWorld()
+  addRoot(w)
+  const { resets } = nodeOf(w, ({ kind }) => kind === 'login-change' && nodeOf(w).resets.code())
+  expect(JSON.stringify(await resets.root())).toMatch(/denied.*at the same time; repeat this/)
+  expect(passwordIn(w, 'anna')).toBe('hers again')
+})
+
+test.each([
+  ['alone', 1],
+  ['overtaken', 2],
+])('an operator who is %s asks the account %i times before the logins end', async (how, times) => {
+  const w = await annasWorld()
+  const asked: string[] = []
+  const { resets } = nodeOf(w, ({ kind }) => {
+    asked.push(kind)
+    return how === 'overtaken' && asked.at(-1) === 'login-change' && !asked.includes('revoke')
+      ? nodeOf(w).resets.code()
+      : null
+  })
+  expect(await resets.administrator()).toBe(passwordIn(w, 'anna'))
+  const before = asked.slice(0, asked.indexOf(how === 'alone' ? 'revoke' : 'login-move'))
+  expect(before.filter((it) => it === 'card' || it === 'account')).toHaveLength(times)
 })
