@@ -156,7 +156,7 @@ export class RuleEnv implements Env {
   readonly limits: ChatLimits
   readonly #presence: OnlineUsers
   #name = ''
-  /** When the clock will have caught up with the times of earlier owners, ms. */
+  /** When the clock will have caught up with the times that were given, ms. */
   #caughtUpAt = 0
   now = 0
   writingTime = 0
@@ -168,28 +168,35 @@ export class RuleEnv implements Env {
     this.#presence = presence
   }
 
-  /**
-   * An earlier owner may have changed the entity by a clock that is ahead. Rules and apps take the later time for the later
-   * change, so the time goes on from there, at half speed. One that is far ahead was wrong, and does not count.
-   */
+  /** An earlier owner may have changed the entity by a clock that is ahead. */
   opened(entity: Entity, clock: Clock): void {
-    const own = clock.now()
-    const aheadMs = (entity.changedAt?.() ?? 0) - own
-    if (aheadMs > 0 && aheadMs < limits.maxClockAheadMs)
-      this.#caughtUpAt = Math.max(this.#caughtUpAt, own + 2 * (aheadMs + 1))
+    this.#goOnFrom(entity.changedAt?.() ?? 0, clock.now())
   }
 
   at(name: string, clock: Clock, isOutboxLong = false): this {
     const own = clock.now()
     if (this.#caughtUpAt - own > 2 * limits.maxClockAheadMs) this.#caughtUpAt = 0 // the clock was corrected
-    const now = own < this.#caughtUpAt ? Math.floor((own + this.#caughtUpAt) / 2) : own
+    if (this.#timeAt(own) < this.now) this.#goOnFrom(this.now, own) // it has gone back
+    this.now = this.#timeAt(own)
     this.isTimeInDoubt = clock.isInDoubt === true
     this.isOutboxLong = isOutboxLong
     this.#name = name
-    // Hide small steps back of the clock. After a large one the time before was wrong.
-    if (now > this.now || this.now - now > limits.maxClockAheadMs) this.now = now
     this.writingTime = this.isTimeInDoubt ? Math.max(this.now, clock.knownTime ?? 0) : this.now
     return this
+  }
+
+  /**
+   * Rules and apps take the later time for the later change. So the time goes on from one that is ahead of the clock, at half speed.
+   * One that is far ahead was wrong, and does not count.
+   */
+  #goOnFrom(time: number, own: number): void {
+    const aheadMs = time - own
+    if (aheadMs > 0 && aheadMs < limits.maxClockAheadMs)
+      this.#caughtUpAt = Math.max(this.#caughtUpAt, own + 2 * (aheadMs + 1))
+  }
+
+  #timeAt(own: number): number {
+    return own < this.#caughtUpAt ? Math.floor((own + this.#caughtUpAt) / 2) : own
   }
 
   online(uid: string): boolean {
