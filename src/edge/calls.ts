@@ -3,7 +3,7 @@ import type { Repeat } from '../chat/verbs.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
-import { Shares } from '../limits.ts'
+import { limits, Shares } from '../limits.ts'
 import type { Cancel, Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import type { Post, RefusedMessage, TopicMessage } from '../wire/topic-messages.ts'
@@ -19,25 +19,14 @@ const sweepMs = 25
 
 /** `again`: it was no answer yet, and the call is sent once more, a little later. */
 export type AnswerVerdict = 'done' | 'more' | 'again'
-/** Takes an answer. `isLast`: it answers the latest attempt. `isDoubtful`: an earlier attempt may have been carried out. `deadline`: monotonic ms. */
-export type OnAnswer = (
-  message: TopicMessage,
-  isLast: boolean,
-  isDoubtful: boolean,
-  deadline: number,
-) => AnswerVerdict
-/**
- * Makes the message of one attempt. `call`: the number of the attempt. `isDoubtful`: an earlier
- * attempt may have been carried out.
- */
-export type MakeMessage = (call: number, isDoubtful: boolean) => TopicMessage
-export type OnFailure = (why: ErrorCode) => void
 
-/** Who makes a call, and hears what becomes of it. */
+/** Who makes a call, and hears what becomes of it. `isDoubtful`: an earlier attempt may have been carried out. */
 export interface OwnerCaller {
-  readonly make: MakeMessage
-  readonly answered: OnAnswer
-  readonly failed: OnFailure
+  /** Makes the message of one attempt. `call`: the number of the attempt. */
+  make(call: number, isDoubtful: boolean): TopicMessage
+  /** `isLast`: it answers the latest attempt. `deadline`: monotonic ms. */
+  answered(m: TopicMessage, isLast: boolean, isDoubtful: boolean, deadline: number): AnswerVerdict
+  failed(why: ErrorCode): void
 }
 
 interface Call {
@@ -153,26 +142,13 @@ export class Calls {
     return this.#lanes[partition]?.term ?? 0
   }
 
-  /** As `begin`, for a caller that is three functions. */
-  call(
-    partition: GroupId,
-    make: MakeMessage,
-    forMs: number,
-    answered: OnAnswer,
-    failed: OnFailure,
-    repeat: Repeat = 'again',
-    payer = '',
-  ): void {
-    this.begin(partition, { make, answered, failed }, forMs, repeat, payer)
-  }
-
   /** `forMs`: the deadline. `payer`: the user who causes the call, if there is one. */
   begin(
     partition: GroupId,
     caller: OwnerCaller,
-    forMs: number,
-    repeat: Repeat,
-    payer: string,
+    forMs: number = limits.requestDeadlineMs,
+    repeat: Repeat = 'again',
+    payer = '',
   ): void {
     const lane = this.#lanes[partition]
     if (lane === undefined || !this.#admits(lane, payer)) {

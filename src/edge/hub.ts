@@ -17,6 +17,7 @@ import type { Attachment } from './attachment.ts'
 import { KeptPages } from './kept-pages.ts'
 import { LargeEvents } from './large-events.ts'
 import { Calls } from './calls.ts'
+import type { OwnerCaller } from './calls.ts'
 import type { AskEntity } from './cards.ts'
 import type { EdgeMessage, Post } from '../wire/topic-messages.ts'
 import { expand, topicKinds } from '../wire/topic-messages.ts'
@@ -308,18 +309,16 @@ export class Hub implements Topics {
     const { requestDeadlineMs } = limits
     const forMs = until === undefined ? requestDeadlineMs : until - this.#clock.monotonic()
     return new Promise((resolve) => {
-      this.#calls.call(
-        partitionOf(entity, this.#count),
-        (call) => [topicKinds.entityRequest, call, entity, ask],
-        forMs,
-        (m) => {
+      const caller: OwnerCaller = {
+        make: (call) => [topicKinds.entityRequest, call, entity, ask],
+        answered: (m) => {
           if (m[0] === topicKinds.entityResponse) resolve(m[2])
           return 'done'
         },
-        (why) => resolve(new Unanswered(why)),
-        'key' in ask && ask.key !== undefined ? 'again' : rowOfRequest(ask).repeat,
-        payer,
-      )
+        failed: (why) => resolve(new Unanswered(why)),
+      }
+      const repeat = 'key' in ask && ask.key !== undefined ? 'again' : rowOfRequest(ask).repeat
+      this.#calls.begin(partitionOf(entity, this.#count), caller, forMs, repeat, payer)
     })
   }
 
@@ -368,16 +367,14 @@ export class Hub implements Topics {
     messages: readonly OutboxMessage[],
     done: (upTo: number | null) => void,
   ): void {
-    this.#calls.call(
-      target,
-      (call) => [topicKinds.outbox, call, source, target, messages],
-      limits.requestDeadlineMs,
-      (m) => {
+    this.#calls.begin(target, {
+      make: (call) => [topicKinds.outbox, call, source, target, messages],
+      answered: (m) => {
         done(m[0] === topicKinds.taken ? m[2] : null)
         return 'done'
       },
-      () => done(null),
-    )
+      failed: () => done(null),
+    })
   }
 
   /** This node has become the owner of the partition. */

@@ -116,13 +116,14 @@ export class Inspection {
     make: (call: number) => TopicMessage,
   ): Promise<TopicMessage | Unanswered> {
     return new Promise((resolve) => {
-      const answered = (message: TopicMessage): 'done' => {
-        resolve(message)
-        return 'done'
-      }
-      this.#calls.call(partition, make, limits.requestDeadlineMs, answered, (why) =>
-        resolve(new Unanswered(why)),
-      )
+      this.#calls.begin(partition, {
+        make,
+        answered: (message) => {
+          resolve(message)
+          return 'done'
+        },
+        failed: (why) => resolve(new Unanswered(why)),
+      })
     })
   }
 }

@@ -362,11 +362,9 @@ export class Proxies {
   }
 
   #catchUp(proxy: ProxyTopic, low: number, high: number): void {
-    this.#calls.call(
-      proxy.partition,
-      (call) => [topicKinds.catchUp, call, proxy.name, low, high, limits.historyPageBytes],
-      limits.requestDeadlineMs,
-      (m) => {
+    this.#calls.begin(proxy.partition, {
+      make: (call) => [topicKinds.catchUp, call, proxy.name, low, high, limits.historyPageBytes],
+      answered: (m) => {
         if (m[0] !== topicKinds.page) return 'more'
         if (!this.#isCurrent(proxy)) return 'done'
         this.#reports.use(proxy)
@@ -377,12 +375,12 @@ export class Proxies {
         proxy.caughtUp(messages.map(expandData), high, more, low)
         return 'done'
       },
-      (why) => {
+      failed: (why) => {
         this.#later(() => {
           if (this.#isCurrent(proxy)) this.#catchUp(proxy, low, high) // held back until there is an owner again
         }, why)
       },
-    )
+    })
   }
 
   /** A refusal may come at once. To ask again in the same turn could go on for ever. */

@@ -10,7 +10,7 @@ import { expandData, topicKinds } from '../wire/topic-messages.ts'
 import type { Page, PageMessage } from '../wire/topic-messages.ts'
 import { payerOf, principalOf } from './addressee.ts'
 import type { Attachment } from './attachment.ts'
-import type { Calls } from './calls.ts'
+import type { Calls, OwnerCaller } from './calls.ts'
 import type { IsDeleted } from './heard-deletions.ts'
 import { bytesOfMessages, bytesOfReactions } from './kept-pages.ts'
 import type { KeptPages } from './kept-pages.ts'
@@ -124,9 +124,8 @@ export function readAs(
   const { uid, level, sid } = subscriber
   const command: GetCommand = { kind: 'get', query }
   let parts: readonly ReplyPart[] | undefined
-  calls.call(
-    partition,
-    (call) => [
+  const caller: OwnerCaller = {
+    make: (call) => [
       topicKinds.request,
       call,
       topic,
@@ -134,8 +133,7 @@ export function readAs(
       command,
       pageBytes,
     ],
-    limits.requestDeadlineMs,
-    (m) => {
+    answered: (m) => {
       if (m[0] === topicKinds.page) {
         if (parts === undefined) return 'more' // the answer was lost with a link, and comes again
         const reactions = parts.find((part) => part.kind === 'history')?.reactions
@@ -148,10 +146,9 @@ export function readAs(
       took({ parts, page: null })
       return 'done'
     },
-    (why) => took(null, why),
-    'again',
-    payerOf(subscriber),
-  )
+    failed: (why) => took(null, why),
+  }
+  calls.begin(partition, caller, limits.requestDeadlineMs, 'again', payerOf(subscriber))
 }
 
 /** A larger page is refused, bytes. Pages with messages of ordinary size stay far below this. */

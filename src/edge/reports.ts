@@ -2,7 +2,6 @@ import { sometimes } from '../assert.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { kindOf } from '../ids/topic-name.ts'
-import { limits } from '../limits.ts'
 import type { Gauge, Metrics } from '../ports.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { Interest, Interested, Post } from '../wire/topic-messages.ts'
@@ -128,30 +127,28 @@ export class Reports {
     const isThere = (): boolean => this.#lanes.get(proxy.partition)?.proxies.has(proxy) === true
     if (!isThere()) return ended()
     proxy.attaching()
-    this.#deps.calls.call(
-      proxy.partition,
+    this.#deps.calls.begin(proxy.partition, {
       // Who is here when it is sent: it may wait for an owner, and some leave meanwhile.
-      (call) => {
+      make: (call) => {
         proxy.announcements++ // each attempt lacks those who are just entering
         const term = this.#deps.calls.termOf(proxy.partition)
         const since = proxy.isUnconfirmed ? (proxy.members?.since ?? 0) : 0
         const { name } = proxy
         return [topicKinds.interest, call, name, sessionsOf(proxy), watchersOf(proxy), term, since]
       },
-      limits.requestDeadlineMs,
-      (m) => {
+      answered: (m) => {
         if (m[0] !== topicKinds.interested) return 'more'
         if (isThere()) this.#deps.answered(proxy, m)
         ended()
         return 'done'
       },
-      (why) => {
+      failed: (why) => {
         // It may fail so for good, and must hold up neither other reports nor the owner's grace.
         const isBroken = why === 'internal'
         this.#deps.later(() => this.#send(proxy, isBroken ? () => {} : ended), why)
         if (isBroken) ended()
       },
-    )
+    })
   }
 
   #goOn(partition: GroupId, lane: Lane): void {

@@ -14,7 +14,7 @@ import { addressee, madeAddressee, payerOf, principalOf, resumed } from './addre
 import { Answering } from './answering.ts'
 import type { AnsweringDeps } from './answering.ts'
 import type { Attachment } from './attachment.ts'
-import type { Calls } from './calls.ts'
+import type { Calls, OwnerCaller } from './calls.ts'
 import { approaches, Cards } from './cards.ts'
 import type { AskEntity } from './cards.ts'
 import type { AnswerMessage } from '../wire/topic-messages.ts'
@@ -93,9 +93,8 @@ export class Requests {
     const isDeleted = this.#deletedFromNow(from, request)
     const settle = this.#awaitOwnNews(from, request)
     const partition = partitionOf(request.topic, this.#count)
-    this.#calls.call(
-      partition,
-      (call, isDoubtful) => [
+    const caller: OwnerCaller = {
+      make: (call, isDoubtful) => [
         topicKinds.request,
         call,
         request.topic,
@@ -111,8 +110,7 @@ export class Requests {
         limits.historyPageBytes,
         this.#calls.termOf(partition),
       ],
-      until - this.#clock.monotonic(),
-      (m, _isLast, isDoubtful) => {
+      answered: (m, _isLast, isDoubtful) => {
         const doubt = isDoubtful || isDoubted
         if (m[0] === topicKinds.page) {
           if (awaited === null) return 'more' // its answer was lost with a link, and comes again
@@ -149,14 +147,14 @@ export class Requests {
         this.#answered(from, request, place, m, awaited, done, until)
         return history === undefined ? 'done' : 'more'
       },
-      (why) => {
+      failed: (why) => {
         if (awaited !== null) return awaited.take(undefined)
         settle?.(!errors[why].definite)
         this.#unanswered(from, request, place, truly(why, command, isDoubted), done)
       },
-      'key' in command ? 'again' : verbs[command.kind].repeat,
-      payerOf(from),
-    )
+    }
+    const repeat = 'key' in command ? 'again' : verbs[command.kind].repeat
+    this.#calls.begin(partition, caller, until - this.#clock.monotonic(), repeat, payerOf(from))
   }
 
   /** Undefined for requests that are sent again until they have an answer. */

@@ -102,16 +102,14 @@ export class WatchCalls {
   #call(proxy: ProxyTopic, watcher: Watcher, since: number | undefined, done: EndTask): void {
     const [uid, , , isNew = false] = watcher
     const deps = this.#deps
-    deps.calls.call(
-      proxy.partition,
-      (call) => {
+    deps.calls.begin(proxy.partition, {
+      make: (call) => {
         // An attempt that is repeated may come behind a later watch, and must not undo it.
         const [, ua, visibility = 'shown'] = proxy.watchers.get(uid) ?? watcher
         const term = deps.calls.termOf(proxy.partition)
         return [topicKinds.watch, call, proxy.name, uid, ua, visibility, isNew, term]
       },
-      limits.requestDeadlineMs,
-      (m) => {
+      answered: (m) => {
         if (m[0] !== topicKinds.interested) return 'more'
         done()
         const [, , term, seq, modes, touched = 0, updated = 0] = m
@@ -126,7 +124,7 @@ export class WatchCalls {
         if (touched >= since) this.#tellLast(proxy, uid, seq, since)
         return 'done'
       },
-      (why) => {
+      failed: (why) => {
         done()
         if (why === 'internal') deps.known(uid, proxy.name) // no news will come of it
         this.#takeBackIfGone(proxy.name, uid) // an owner counts a watcher also if it refuses, or answers too late
@@ -137,7 +135,7 @@ export class WatchCalls {
             this.watch(proxy, latest, since)
         }, why)
       },
-    )
+    })
   }
 
   /** They may have gone while the owner was not known, or had not heard of them. Who has come back since may have a new proxy. */
@@ -148,18 +146,16 @@ export class WatchCalls {
 
   /** The topic is new to the user. A message may have come before its owner knew that they listen. */
   #tellLast(proxy: ProxyTopic, uid: UserId, seq: number, since: number): void {
-    this.#deps.calls.call(
-      proxy.partition,
-      (call) => [topicKinds.catchUp, call, proxy.name, seq, seq + 1, limits.historyPageBytes],
-      limits.requestDeadlineMs,
-      (m) => {
+    this.#deps.calls.begin(proxy.partition, {
+      make: (call) => [topicKinds.catchUp, call, proxy.name, seq, seq + 1, limits.historyPageBytes],
+      answered: (m) => {
         if (m[0] !== topicKinds.page) return 'more'
         const [message] = m[2]
         if (message === undefined || !this.#deps.isCurrent(proxy)) return 'done'
         if (message[2] >= since) proxy.tellNews(uid, expandData(message))
         return 'done'
       },
-      (why) => {
+      failed: (why) => {
         // Otherwise the topic has had no owner for long. Its row in the list says the same.
         if (why !== 'queue-full') return
         this.#deps.later(() => {
@@ -168,7 +164,7 @@ export class WatchCalls {
           if (isDue && this.#deps.isCurrent(proxy)) this.#tellLast(proxy, uid, seq, since)
         }, why)
       },
-    )
+    })
   }
 }
 

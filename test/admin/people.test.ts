@@ -66,21 +66,21 @@ test.for([
 ] as const)(
   'a page of messages is one question, which says why it fails: %s',
   async ([why, answer]) => {
-    const call: Calls['call'] = (_partition, _make, _forMs, answered, failed) => {
-      if (why === null) answered([topicKinds.page, 1, []], true, false, 0)
-      else failed(why)
+    const begin: Calls['begin'] = (_partition, caller) => {
+      if (why === null) caller.answered([topicKinds.page, 1, []], true, false, 0)
+      else caller.failed(why)
     }
     // There is nobody to take any other question.
-    const deps = { inspection: new Inspection(1, { call } as Calls), topics: {}, deliveries: {} }
+    const deps = { inspection: new Inspection(1, { begin } as Calls), topics: {}, deliveries: {} }
     const people = new People(deps as unknown as PeopleDeps)
     expect(await people.messages('sys', { since: 1 }, 'operator')).toMatchObject(answer)
   },
 )
 
 test('an owner of 0.3.8 is not taken to have no files, or to have deleted one', async () => {
-  const call: Calls['call'] = (_partition, _make, _forMs, answered) =>
-    void answered([topicKinds.listed, 1, [], ''], true, false, 0)
-  const inspection = new Inspection(1, { call } as Calls)
+  const begin: Calls['begin'] = (_partition, caller) =>
+    void caller.answered([topicKinds.listed, 1, [], ''], true, false, 0)
+  const inspection = new Inspection(1, { begin } as Calls)
   const deps = { inspection, topics: { order: async () => null }, deliveries: {} }
   const { files } = new People(deps as unknown as PeopleDeps)
   const refusal = { error: 'files-unanswered' }

@@ -30,15 +30,17 @@ function world() {
     repeat: Repeat = 'keyed',
     payer = '',
   ): void =>
-    calls.call(
+    calls.begin(
       2,
-      (id) => [32, id, name, { kind: 'card' }] as TopicMessage,
-      ms,
-      (): 'done' | 'more' | 'again' => {
-        ends.push(`${name} answered`)
-        return verdict
+      {
+        make: (id) => [32, id, name, { kind: 'card' }] as TopicMessage,
+        answered: (): 'done' | 'more' | 'again' => {
+          ends.push(`${name} answered`)
+          return verdict
+        },
+        failed: (why) => ends.push(`${name} ${why}`),
       },
-      (why) => ends.push(`${name} ${why}`),
+      ms,
       repeat,
       payer,
     )
@@ -203,12 +205,14 @@ test('with a key the answer to an earlier try counts, too, and says that it is o
     return isLast ? 'done' : 'more'
   }
   calls.owns(2, 3, 1)
-  calls.call(
+  calls.begin(
     2,
-    (id) => [32, id, 'x', { kind: 'card' }],
+    {
+      make: (id) => [32, id, 'x', { kind: 'card' }],
+      answered,
+      failed: () => {},
+    },
     1_000,
-    answered,
-    () => {},
     'keyed',
   )
   calls.owns(2, 1, 2)
@@ -268,7 +272,7 @@ test('calls that wait for the owner of one partition leave room for the other pa
   expect(ends).toHaveLength(maxCalls / 2 - 1)
   calls.owns(1, 3, 1)
   const card = (id: number) => [32, id, 'other', { kind: 'card' }] as TopicMessage
-  calls.call(1, card, 1_000, vi.fn(), vi.fn())
+  calls.begin(1, { make: card, answered: vi.fn(), failed: vi.fn() }, 1_000)
   expect(sent).toHaveLength(1)
 })
 

@@ -119,12 +119,14 @@ test('the link to the owner broke at this end only, and is back: calls go there 
   const calls = new Calls({ partitions: 4, post, clock: time, timers: time, metrics: noMetrics })
   calls.owns(2, 3, 1)
   calls.down(3)
-  calls.call(
+  calls.begin(
     2,
-    (id) => [32, id, 'x', { kind: 'card' }],
+    {
+      make: (id) => [32, id, 'x', { kind: 'card' }],
+      answered: () => 'done',
+      failed: () => {},
+    },
     1_000,
-    () => 'done',
-    () => {},
   )
   expect(sent).toEqual([])
   expect(calls.up(3)).toEqual([2])

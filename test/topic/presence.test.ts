@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Calls, OnAnswer } from '../../src/edge/calls.ts'
+import type { Calls, OwnerCaller } from '../../src/edge/calls.ts'
 import { maxWatchCalls, WatchCalls } from '../../src/edge/watch-calls.ts'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { noMetrics } from '../../src/ports.ts'
@@ -196,14 +196,14 @@ test('the owner of a deleted group forgets who was there', async () => {
 })
 
 test('of many changes that wait for their turn the owner is told only the last', () => {
-  const answers: OnAnswer[] = []
+  const answers: OwnerCaller['answered'][] = []
   const sent: TopicMessage[] = []
-  const call: Calls['call'] = (_partition, make, _forMs, answered) => {
-    sent.push(make(0, false))
-    answers.push(answered)
+  const begin: Calls['begin'] = (_partition, caller) => {
+    sent.push(caller.make(0, false))
+    answers.push(caller.answered.bind(caller))
   }
   const watchCalls = new WatchCalls({
-    calls: { call, ownerOf: (_partition) => 1, termOf: (_partition) => 7 } as Calls,
+    calls: { begin, ownerOf: (_partition) => 1, termOf: (_partition) => 7 } as Calls,
     clock: { now: () => 0, monotonic: () => 0 },
     metrics: noMetrics,
     isCurrent: () => true,
