@@ -8,13 +8,11 @@ import { seenScheduled } from '../chat/scheduled.ts'
 import type { SeenScheduled } from '../chat/scheduled.ts'
 import { newUserDefaults } from '../chat/rights.ts'
 import { normalName } from '../chat/spelling.ts'
-import { isImmutable, isUnique } from '../chat/tag-list.ts'
 import { hasText } from '../edge/inspection.ts'
 import { scheduledOf } from '../edge/scheduled.ts'
 import type { Inspection } from '../edge/inspection.ts'
 import { Unanswered } from '../edge/topics.ts'
 import type { Topics } from '../edge/topics.ts'
-import { uniqueNameKey } from '../ids/routing-key.ts'
 import { parseTopicName, sysTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
@@ -22,12 +20,12 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Clock } from '../ports.ts'
 import { endLogins, giveSecret, loginKey } from '../session/accounts.ts'
 import type { Reset } from '../session/accounts.ts'
-import { hasExternalSource } from '../session/external-ids.ts'
 import { faultOfLogin } from '../session/secret.ts'
 import { asWritten } from '../wire/exact-numbers.ts'
 import type { AdminAnswer } from './administration.ts'
 import { refusalOf, refusalOfUnanswered } from './admin-refusals.ts'
 import { randomPassword } from './random-password.ts'
+import { namedUser } from './named-user.ts'
 import { orderFrom } from './order-from.ts'
 import { Restorations } from './restorations.ts'
 import { Apps } from './apps.ts'
@@ -135,9 +133,9 @@ export class People {
     if (!claimed.ok) return claimed
     if (claimed.value !== 'ok') return refusalOf('login-taken', login)
     // An earlier attempt has made the account, and its password was lost with the answer.
-    const holder = key === undefined ? uid : await this.#holder(login)
-    if (holder instanceof Unanswered) return refusalOfUnanswered(holder.why, `the name ${login}`)
-    if (holder === uid) return { ok: true, value: { uid, login, password } }
+    const holder = await this.#find(key === undefined ? uid : login)
+    if (!holder.ok && holder.error !== 'no-such-user') return holder
+    if (holder.ok && holder.value === uid) return { ok: true, value: { uid, login, password } }
     const reset = await this.resetPassword(login, admin)
     // The account appears a moment after its name.
     return !reset.ok && reset.error === 'no-such-user' ? refusalOf('no-answer') : reset
@@ -343,10 +341,8 @@ export class People {
     return answer.ok && answer.value === null ? refusalOf('no-such-user', who) : answer
   }
 
-  async #find(who: string): Promise<AdminAnswer<UserId>> {
-    const uid = parseUserId(who) ?? (await this.#holder(who))
-    if (uid instanceof Unanswered) return refusalOfUnanswered(uid.why, `the name ${who}`)
-    return uid === null ? refusalOf('no-such-user', who) : { ok: true, value: uid }
+  #find(who: string): Promise<AdminAnswer<UserId>> {
+    return namedUser(this.#deps.topics, who)
   }
 
   async #toTopic(name: string, request: EntityRequest): Promise<AdminAnswer<EntityResponse>> {
@@ -355,32 +351,6 @@ export class People {
     const answer = await orderFrom(this.#deps.topics, topic, request)
     const isMissing = answer.ok && (answer.value === null || answer.value === false)
     return isMissing ? refusalOf('no-such-topic', name) : answer
-  }
-
-  async #holder(who: string): Promise<UserId | Unanswered | null> {
-    const { topics } = this.#deps
-    if (hasExternalSource(who)) {
-      const known = await topics.order(uniqueNameKey(who), { kind: 'name-find' })
-      if (known instanceof Unanswered) return known
-      if (typeof known === 'string') return parseUserId(known)
-    }
-    const said = normalName(who)
-    // Anybody may set `shop:42` as a tag, and would get what is meant for that user.
-    if (said.includes(':') && !isUnique(said) && !isImmutable(said)) return null
-    const isTag = said.includes(':')
-    const name = uniqueNameKey(isTag ? said : `basic:${said}`)
-    const holder = await topics.order(name, { kind: 'name-find' })
-    if (holder instanceof Unanswered) return holder
-    if (!isTag) return typeof holder === 'string' ? parseUserId(holder) : null
-    const carriers = await topics.order(`tag:${said}`, { kind: 'tag-find', limit: pageRows })
-    if (carriers instanceof Unanswered) return carriers
-    // A tag hears late that somebody has given it up, so the name decides. Tags from a login provider have none.
-    const found = ((carriers ?? []) as readonly string[]).find((it) => (holder ?? it) === it)
-    const uid = found === undefined ? null : parseUserId(found)
-    if (uid === null || holder !== null) return uid
-    const account = await topics.order(uid, { kind: 'account' })
-    if (account instanceof Unanswered) return account
-    return (account as AccountFacts | null)?.tags.includes(said) === true ? uid : null
   }
 }
 

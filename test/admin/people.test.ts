@@ -58,6 +58,24 @@ test('an address names who has proved it last, also while its tag still has the 
   expect(await operator.account(tag)).toMatchObject({ error: 'no-such-user' })
 })
 
+test('an address that a login service has given to two accounts names neither', async () => {
+  const w = fourPeople()
+  const tags = ['email:a@b.com']
+  const uids = [1_000n, 1_001n].map(userIdFromBigInt)
+  for (const uid of uids) {
+    const account = { uid, level: 'auth', at: w.now, defacs: { auth: 0, anon: 0 }, tags } as const
+    w.ask(uid, { kind: 'account-create', account })
+  }
+  const order = async (name: string, request: EntityRequest) => w.ask(name, request)
+  const operator = new People({ topics: { order }, deliveries: {} } as unknown as PeopleDeps)
+  const refused = await operator.deleteUser(tags[0]!, true, { admin: 'operator' })
+  for (const uid of uids) expect(refused).toMatchObject({ says: expect.stringContaining(uid) })
+  // The tag has not heard that the first one is gone.
+  await operator.deleteUser(uids[0]!, false, { admin: 'operator' })
+  w.fact(`tag:${tags[0]}`, { kind: 'tag', target: meTopic(uids[0]!), gone: false })
+  expect(await operator.account(tags[0]!)).toMatchObject({ value: { uid: uids[1] } })
+})
+
 test.for([
   [null, { ok: true, value: { messages: [], next: null } }],
   ['internal', { error: 'internal', says: expect.stringContaining('has failed on sys') }],

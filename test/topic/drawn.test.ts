@@ -17,6 +17,7 @@ import { orders } from './drawn-orders.ts'
 import { presence } from './drawn-presence.ts'
 import { programs } from './drawn-programs.ts'
 import { protocols } from './drawn-protocols.ts'
+import { providers } from './drawn-providers.ts'
 import { verdicts } from './drawn-verdicts.ts'
 
 /** `CHAOS_SEEDS=a-b` plays other seeds. With even ones the clocks of the nodes differ. With 2 and 3 of each four, nodes die. */
@@ -42,6 +43,7 @@ test.for(
     presence,
     programs,
     protocols,
+    providers,
     verdicts,
   }),
 )('in any order of links all ends well: %s', { timeout: 600_000 }, async ([, story]) => {
