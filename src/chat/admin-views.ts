@@ -93,6 +93,8 @@ export interface ListedFile {
   readonly named: number
   /** People without a login get it. */
   readonly isPublic: boolean
+  /** Its upload has not ended, so it has no size and type. Owners up to 0.3.31 list no such file. */
+  readonly isComing?: true
 }
 
 /** What lists for administrators consist of. */

@@ -138,13 +138,14 @@ export class FileManifest implements Entity {
   }
 
   #takeDown(admin: string, env: Env): EntityResult {
-    if (this.#manifest?.file === undefined) return respond(false)
+    if (this.#manifest === null) return respond(false)
     const { file, uid } = this.#manifest
     this.#set({ uid, named: 0, shown: 0, since: env.now, isTakenDown: true })
     const uploaded = `uploaded ${uid === '' ? 'at a sign-up' : `by ${uid}`}`
-    const detail = file.hash === '' ? 'its manifest could not be parsed' : uploaded
+    const detail = file?.hash === '' ? 'its manifest could not be parsed' : uploaded
     const entry = audited(env, admin, 'delete file', this.name, detail)
-    return respond({ uid, changed: true }, [...usage(uid, -1, -file.size), entry])
+    const freed = file === undefined ? [] : usage(uid, -1, -file.size)
+    return respond({ uid, changed: true }, [...freed, entry])
   }
 
   #set(manifest: Manifest | null): void {

@@ -20,7 +20,7 @@ export type FileRequest =
   | { readonly kind: 'file-find' }
   /**
    * File: ends it for good, whatever names it. Owners up to 0.3.8 answer null. → DeletedFile | false (there
-   * is no such file)
+   * is no such file; owners up to 0.3.31 also say that of one that is coming)
    */
   | { readonly kind: 'file-delete'; readonly admin: string }
   /** File: removes it if nothing has named it for so long. → true if it was removed */

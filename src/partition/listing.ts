@@ -75,8 +75,8 @@ const unknownFile = {
 } as const
 
 /**
- * Lists the files of a partition behind `after`. What is still coming or is taken down is left out. One whose manifest cannot
- * be parsed is listed: whoever erases a user must learn that it may be theirs.
+ * Lists the files of a partition behind `after`. What is taken down is left out. One that is still coming, or whose manifest cannot
+ * be parsed, is listed: whoever erases a user must learn that it may be theirs.
  */
 export async function listUploads(rows: PartitionRows, after: string): Promise<Listing> {
   const from = after === '' ? fileRange.gte : behindEntity(entityKey(after))
@@ -87,6 +87,8 @@ export async function listUploads(rows: PartitionRows, after: string): Promise<L
     last = fileIdFromBytes(entityOf(key), 1)
     const manifest = ifReadable(() => decodeManifest(value))
     if (manifest === undefined) found.push({ file: last, ...unknownFile })
+    else if (manifest.file === undefined && manifest.isTakenDown !== true)
+      found.push({ file: last, ...unknownFile, uid: manifest.uid, size: 0, isComing: true })
     if (manifest?.file === undefined) continue
     const { size, type, at } = manifest.file
     const named = manifest.isDeleted === true ? 0 : manifest.named

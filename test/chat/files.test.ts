@@ -237,6 +237,16 @@ test('an administrator deletes a file for good, whatever names it', () => {
   expect(world.ask(id, { kind: 'file-begin', uid: anna })).toBe('gone')
 })
 
+test('a file that is deleted while it is uploaded does not come, and counts for nobody', () => {
+  const world = people()
+  const id = file(1)
+  world.ask(id, { kind: 'file-begin', uid: anna })
+  expect(world.ask(id, { kind: 'file-delete', admin: 'kim' })).toEqual({ uid: anna, changed: true })
+  const facts = { size: 1, type: 'a/b', hash: 'ff', at: 1 }
+  expect(world.ask(id, { kind: 'file-commit', file: facts })).toBe('gone')
+  expect(world.ask(usageOf(anna), { kind: 'file-usage' })).toEqual({ files: 0, bytes: 0 })
+})
+
 test('a deleted file that an older version has restored can be deleted again', () => {
   const world = people()
   const id = file(1)

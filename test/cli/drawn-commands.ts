@@ -1,27 +1,20 @@
-import type { AdminCall, AdminReply } from '../../src/admin/admin-call.ts'
-import { People } from '../../src/admin/people.ts'
-import { peopleRoutes } from '../../src/admin/people-routes.ts'
-import { actAs } from '../../src/api/acting.ts'
-import { Problem } from '../../src/api/problem.ts'
 import type { AccountFacts, TopicFacts } from '../../src/chat/admin-views.ts'
 import { appKeysName } from '../../src/chat/app-keys.ts'
 import type { LoginRecord } from '../../src/chat/ask.ts'
 import { auditName } from '../../src/chat/audit.ts'
 import type { AuditEntry } from '../../src/chat/audit.ts'
-import type { Command } from '../../src/chat/command.ts'
 import { invitationsName } from '../../src/chat/invitations.ts'
 import { loginNameOf } from '../../src/chat/name.ts'
-import { newUserDefaults } from '../../src/chat/rights.ts'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { grpTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
-import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import type { Dice } from '../topic/chaos-time.ts'
-import { pass, perNode, truthOf } from '../topic/drawn-links.ts'
+import { pass, truthOf } from '../topic/drawn-links.ts'
 import type { Move, Story } from '../topic/drawn-links.ts'
 import { whenDone } from '../topic/operator.ts'
 import type { World } from '../topic/world.ts'
+import type { Terminal } from './drawn-terminal.ts'
 
 /** A command, and what it has printed or why it has failed. Each has an operator of its own in the audit log. */
 interface Given {
@@ -36,31 +29,6 @@ const admin = 'another'
 const madeAnew = ['set password', 'create app key', 'create invitation']
 const lookedAnew = ['read messages', 'delete reactions and scheduled']
 
-/** The admin endpoints about people, without HTTP. */
-function endpointsOf(people: People): (call: AdminCall) => Promise<AdminReply> {
-  const routes: any[] = []
-  const app = { route: (it: unknown) => routes.push(it) }
-  peopleRoutes(app as never, { people: () => people, refuse: () => null })
-  return async ({ method, path, body, key, operator }) => {
-    const { pathname, searchParams } = new URL(path, 'http://node')
-    const match = ({ url }: any) =>
-      new RegExp(`^${url.replaceAll(/:(\w+)/g, '(?<$1>[^/]+)')}$`).exec(
-        decodeURIComponent(pathname),
-      )
-    const route = routes.find((it) => it.method === method && match(it) !== null)
-    const answer = { code: 200, body: { alive: true } as unknown }
-    const reply = {
-      type: () => reply,
-      code: (code: number) => ((answer.code = code), reply),
-      send: (it: unknown) => void (answer.body = typeof it === 'string' ? JSON.parse(it) : it),
-    }
-    const headers = { 'idempotency-key': key, 'x-flotilla-operator': operator }
-    const query = Object.fromEntries(searchParams)
-    await route?.handler({ params: match(route)?.groups ?? {}, query, headers, body }, reply)
-    return answer as AdminReply
-  }
-}
-
 /**
  * An operator gives commands, which repeat their requests at one node after the other. Answers are lost. Before the repetition
  * somebody else undoes the change, or gives the name to a new user.
@@ -68,8 +36,7 @@ function endpointsOf(people: People): (call: AdminCall) => Promise<AdminReply> {
 export class DrawnCommands implements Story {
   readonly #world: World
   readonly #dice: Dice
-  readonly #run: (words: string[]) => Promise<unknown>
-  readonly #people: readonly People[]
+  readonly #terminal: Terminal
   #given: Given[] = []
   #isBusy = false
   #count = 0
@@ -79,41 +46,16 @@ export class DrawnCommands implements Story {
   /** The number of the last entry of the audit log that was looked at. */
   #seen = 0
 
-  /** `run` carries out a command line, and resolves with what it has printed. */
-  constructor(world: World, dice: Dice, run: (words: string[]) => Promise<unknown>) {
+  constructor(world: World, dice: Dice, terminal: Terminal) {
     this.#world = world
     this.#dice = dice
-    this.#run = run
-    const own = { newUser: () => this.#newId(), hash: async (password: string) => password }
-    this.#people = perNode(
-      world,
-      ({ hub, clock }) =>
-        new People({ topics: hub, inspection: hub.inspection, clock, ...own } as never),
-    )
+    this.#terminal = terminal
+    terminal.beforeLoss = () => this.#meddle()
   }
 
   get entities(): string[] {
     const { name, group, chat } = this.#made
     return [...this.#users, loginNameOf(name), group, chat, appKeysName, invitationsName]
-  }
-
-  pause(ms: number): Promise<void> {
-    return new Promise((go) => this.#world.time.after(ms, go))
-  }
-
-  /** In place of `adminCall`. An address is the index of a node. */
-  call(address: string, call: AdminCall): Promise<AdminReply> {
-    const node = this.#world.node(Number(address))
-    const { operator } = this.#given.at(-1)!
-    return new Promise((resolve, reject) => {
-      const lose = (): void => reject(new Error('no answer'))
-      node.sockets.add(lose)
-      this.#world.time.after(call.timeoutMs, lose)
-      const isLost = call.method !== 'GET' && this.#dice.chance(40)
-      void endpointsOf(this.#people[node.index - 1]!)({ ...call, operator }).then((reply) =>
-        isLost ? this.#meddle().then(lose) : resolve(reply),
-      )
-    })
   }
 
   moves(): Move[] {
@@ -146,7 +88,7 @@ export class DrawnCommands implements Story {
     this.#given.push(given)
     this.#isBusy = true
     try {
-      given.printed = await this.#run(line.split(' '))
+      given.printed = await this.#terminal.run(line, given.operator)
     } catch (error) {
       if (!(error instanceof CommandFailed)) throw error
       given.failed = error
@@ -157,7 +99,7 @@ export class DrawnCommands implements Story {
   /** What another operator and the users do meanwhile. It may fail. */
   #meddle(): Promise<unknown> {
     const dice = this.#dice
-    const people = dice.pick(this.#people)
+    const people = dice.pick(this.#terminal.people)
     const { name, group, chat } = this.#made
     const second = this.#users[1]!
     const undo = () =>
@@ -165,56 +107,39 @@ export class DrawnCommands implements Story {
         people.setState(name, dice.pick(['ok', 'ok', 'susp']), { admin }),
         people.setLevel(name, dice.pick(['auth', 'root']), { admin }),
         people.giveTopic(group, second, { admin }),
-        this.#act(second, chat, { kind: 'sub' }),
+        this.#terminal.act(second, chat, { kind: 'sub' }),
       ])
     const passOn = async (): Promise<void> => {
       if (dice.chance(50)) await people.deleteUser(name, false, { admin })
       else await people.resetPassword(name, admin, `moved${this.#count++}`)
-      await this.pause(20)
+      await this.#terminal.pause(20)
       await this.#join(await this.#signUp(name), group)
     }
-    return Promise.race([dice.pick([undo, passOn])(), this.pause(2_000)])
-  }
-
-  #newId(): UserId {
-    return userIdFromBigInt(BigInt(5_000 + this.#count++))
+    return Promise.race([dice.pick([undo, passOn])(), this.#terminal.pause(2_000)])
   }
 
   async #signUp(login: string): Promise<UserId> {
-    const { hub, clock } = this.#world.node(1)
-    const uid = this.#newId()
+    const uid = this.#terminal.newId()
     this.#users.push(uid)
-    const fields = { uid, login, at: clock.now(), tags: [] }
-    const account = { ...fields, level: 'auth', defacs: newUserDefaults } as const
-    await hub.order(loginNameOf(login), { kind: 'login-create', account, secret: '', key: uid })
-    await this.pause(20)
+    await this.#terminal.signUp(uid, login)
     return uid
   }
 
   async #join(uid: UserId, group: TopicName): Promise<void> {
-    await this.#act(uid, group, { kind: 'sub' })
+    await this.#terminal.act(uid, group, { kind: 'sub' })
     const message = { producer: '', n: 0, hash: 1, head: null, content: '1', noecho: true }
-    await this.#act(uid, group, { kind: 'pub', ...message })
-  }
-
-  async #act(uid: UserId, topic: TopicName, command: Command): Promise<void> {
-    const user = { uid, serial: 1, level: 'auth' } as const
-    await actAs(this.#world.node(1).hub, user, `s${this.#count++}`, topic, command).catch(
-      (error) => {
-        if (!(error instanceof Problem)) throw error
-      },
-    )
+    await this.#terminal.act(uid, group, { kind: 'pub', ...message })
   }
 
   /** Each round has its own users and things. */
   async prepare(): Promise<this> {
-    const [people, name] = [this.#people[0]!, `name${this.#count++}`]
+    const [people, name] = [this.#terminal.people[0]!, `name${this.#count++}`]
     const group = grpTopic(9, this.#count++)
     const make = async (): Promise<void> => {
       const [first, second] = await Promise.all([name, `${name}b`].map((it) => this.#signUp(it)))
       const chat = p2pName(first!, second!)
-      await this.#act(second!, group, { kind: 'sub', create: 'grp' })
-      await this.#act(second!, chat, { kind: 'sub' })
+      await this.#terminal.act(second!, group, { kind: 'sub', create: 'grp' })
+      await this.#terminal.act(second!, chat, { kind: 'sub' })
       await this.#join(first!, group)
       const made: any[] = await Promise.all([
         people.apps.create({ note: '', scopes: ['send'], as: '', perSecond: 1 }, admin),

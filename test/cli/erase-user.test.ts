@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { People } from '../../src/admin/people.ts'
 import type { FilesPage } from '../../src/admin/uploaded-files.ts'
-import type { TopicFacts } from '../../src/chat/admin-views.ts'
+import type { AccountFacts, TopicFacts } from '../../src/chat/admin-views.ts'
 import type { AuditEntry } from '../../src/chat/audit.ts'
 import { decodeMessage } from '../../src/chat/message-row.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
@@ -45,6 +45,7 @@ async function answer(method: string, path: string[], more: any = {}): Promise<u
   const { query = {}, key } = more
   const [what, name, part, seqs = ''] = path
   if (part === 'files') return uploads()
+  if (what === 'files') throw new AdminRefused('no-such-file', name!)
   const node = new People({
     topics: { order: async (to: string, request: never) => w.ask(to, request) },
     inspection: {
@@ -73,7 +74,8 @@ async function answer(method: string, path: string[], more: any = {}): Promise<u
     'GET topics': () => node.messages(name, page, admin),
     'DELETE topics': () => node.deleteMessages(name, seqs.split(',').map(Number), admin),
   }
-  const answered = (await calls[`${method} ${what}`]!()) as { ok: boolean; value: unknown }
+  const answered = (await calls[`${method} ${what}`]!()) as any
+  if (answered.error === 'no-such-user') throw new AdminRefused(answered.error, name)
   if (!answered.ok) throw new CommandFailed('refused', JSON.stringify(answered))
   return carriedOut(`${method} ${what}`) === 'lost' ? answer(method, path, more) : answered.value
 }
@@ -282,3 +284,62 @@ test('a group in which only the second reading finds messages counts among the t
   const output = vi.spyOn(process.stderr, 'write').mock.calls.join('')
   expect(output).toContain('2 messages in 2 topics')
 })
+
+test('what a node accepts before it hears of the suspension is erased, too', async () => {
+  w.run(ben, team, { kind: 'sub' })
+  const ask = w.ask.bind(w)
+  w.ask = (name, request) => {
+    if (request.kind === 'close') w.run(ben, team, pub('a late word of Ben'))
+    return ask(name, request)
+  }
+  await erase()
+  expect(authorsIn(team)).toEqual([anna])
+})
+
+test('a group that has not heard of the deletion takes nothing behind its last reading', async () => {
+  w.run(ben, team, { kind: 'sub' })
+  w.late.add(team)
+  carriedOut = () => {
+    const isErased = (w.ask(ben, { kind: 'account' }) as AccountFacts).erased === true
+    if (isErased && read.delete(sysTopic)) w.run(ben, team, pub('a late word of Ben'))
+  }
+  await erase()
+  expect(authorsIn(team)).toEqual([anna])
+})
+
+test('a file that is gone since it was listed does not stop the command', async () => {
+  const files = [{ file: fileIdFromBytes(Buffer.alloc(16)), isComing: true }]
+  uploads = () => ({ files, next: null }) as never
+  await expect(erase()).resolves.toBeUndefined()
+})
+
+test('a group of which the account hears while the topics are read is read, too', async () => {
+  carriedOut = (request) => {
+    if (request !== 'GET topics') return
+    carriedOut = () => {}
+    w.run(ben, other, { kind: 'sub' })
+    w.run(ben, other, pub('a late word of Ben'))
+  }
+  await erase()
+  expect(authorsIn(other)).toEqual([anna])
+})
+
+test('a user who deletes the account just before the suspension is erased all the same', async () => {
+  carriedOut = () => {
+    carriedOut = () => {}
+    w.ask(ben, { kind: 'close', admin })
+  }
+  await erase()
+  expect(authorsIn(team)).toEqual([anna])
+  expect(w.ask(ben, { kind: 'account' })).toMatchObject({ erased: true })
+})
+
+test.for(['POST users', 'GET topics'])(
+  'a command that fails at %s names the id, because the name may pass on before its repetition',
+  async (failing) => {
+    carriedOut = (request) => {
+      if (request === failing) throw new CommandFailed('unreachable', 'nobody answers')
+    }
+    await expect(erase()).rejects.toThrow(`nobody answers\nRepeat this command with ${ben}`)
+  },
+)

@@ -5,6 +5,8 @@ import type { AccountFacts } from '../../src/chat/admin-views.ts'
 import type { Command, PubCommand } from '../../src/chat/command.ts'
 import { maxComingMs, usageOf, usageOfAll } from '../../src/chat/file-manifest.ts'
 import type { FileUsage } from '../../src/chat/file-request.ts'
+import { loginNameOf } from '../../src/chat/name.ts'
+import { newUserDefaults } from '../../src/chat/rights.ts'
 import { fileUrl, parseFileUrl } from '../../src/ids/file-id.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
 import { grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
@@ -34,7 +36,8 @@ const limits = {
 /** An upload that was answered. */
 interface Upload {
   readonly file: FileId
-  readonly uid: UserId
+  /** Empty for the avatar of a sign-up. */
+  readonly uid: UserId | ''
   readonly content: string
   /** An operator has ordered its deletion, or has heard that it is done. */
   takenDown?: 'asked' | 'done'
@@ -83,9 +86,10 @@ export class DrawnFiles implements Story {
     if (this.#uploads.length === 0 || dice.chance(15))
       return [[`${uid} uploads at ${node}`, () => void this.#upload(uid, node)]]
     const upload = dice.pick(this.#uploads.slice(-3))
+    if (dice.chance(8)) return [[`somebody signs up at ${node}`, () => void this.#signUp(node)]]
     if (dice.chance(15)) return this.#operating(upload, node)
     if (dice.chance(20)) return this.#racing(uid, node)
-    return this.#talking(dice.chance(50) ? upload.uid : uid, upload.file, node)
+    return this.#talking((dice.chance(50) && upload.uid) || uid, upload.file, node)
   }
 
   #talking(uid: UserId, file: FileId, node: number): Move[] {
@@ -137,7 +141,8 @@ export class DrawnFiles implements Story {
     const at = dice.below(2)
     const [owner, from, to] = [this.#uids[at]!, this.#groups[at]!, this.#groups[1 - at]!]
     const unused = this.#uploads.findLast((it) => this.#ledger.everUsesOf(it.file).length === 0)
-    const { file, uid: uploader } = unused ?? this.#uploads.at(-1)!
+    const upload = unused ?? this.#uploads.at(-1)!
+    const [file, uploader] = [upload.file, upload.uid || uid]
     const step = (by: UserId, topic: TopicName, command: Command, ms = 0): Promise<void> => {
       void this.#act(by, topic, command, world.groupOf(topic).lead)
       return pass(world, ms)
@@ -161,17 +166,21 @@ export class DrawnFiles implements Story {
   }
 
   #operating(upload: Upload, node: number): Move[] {
-    const [dice, { file, uid }] = [this.#dice, upload]
+    const [dice, { file }] = [this.#dice, upload]
+    const uid = upload.uid || this.#everybody.at(-1)!
     const { id } = this.#world.groupOf(file)
     const keepers = dice.pick([[node], nodes, nodes.filter((it) => it !== node)])
     const ms = dice.pick([3_000, graceMs - 2_000])
     const give = (command: (by: Operator) => Promise<unknown>) => () =>
       void this.#give(command, node)
     const erase = async (): Promise<void> => {
-      this.#nodes.stall(dice.pick([0, 1_500]))
+      const isLate = dice.chance(50)
+      if (isLate) this.#nodes.holdCommits(3_000)
+      else this.#nodes.stall(dice.pick([0, 1_500]))
       void this.#upload(uid, dice.pick(nodes))
-      await pass(this.#world, 0)
+      await pass(this.#world, isLate ? 500 : 0)
       give((by) => this.#erase(by, uid))()
+      if (isLate) await pass(this.#world, 2_000)
     }
     if (dice.chance(20))
       return [
@@ -189,13 +198,31 @@ export class DrawnFiles implements Story {
     ]
   }
 
-  async #upload(uid: UserId, node: number): Promise<void> {
+  async #upload(uid: UserId | '', node: number): Promise<FileId | undefined> {
     const content = `file ${++this.#count}`.padEnd(20 + this.#dice.below(100))
     const body = Readable.from([Buffer.from(content)])
     const sent = { body, size: content.length, address: '', type: 'text/plain' }
-    const kept = await this.#nodes.at(node)?.uploads.takeFor({ uid, serial: 1 }, sent)
-    if (typeof kept === 'object')
-      this.#uploads.push({ file: parseFileUrl(kept.url)!, uid, content })
+    const kept = await this.#nodes
+      .at(node)
+      ?.uploads.takeFor((uid ? { uid, serial: 1 } : null)!, sent)
+    if (typeof kept !== 'object') return undefined
+    const file = parseFileUrl(kept.url)!
+    this.#uploads.push({ file, uid, content })
+    return file
+  }
+
+  /** With an avatar, and at times under a name that is taken. */
+  async #signUp(node: number): Promise<void> {
+    const file = await this.#upload('', node)
+    if (file === undefined) return
+    const { hub, clock } = this.#world.node(node)
+    const uid = userIdFromBigInt(BigInt(5_000 + ++this.#count))
+    const login = this.#dice.pick(['user0', `new${this.#count}`, `new${this.#count}`])
+    const photo = this.#ledger.urlFor({ file, uid, by: 'listed' })
+    const fields = { uid, login, at: clock.now(), tags: [], public: { photo }, files: [file] }
+    const made = { ...fields, level: 'auth', defacs: newUserDefaults } as const
+    const create = { kind: 'login-create', account: made, secret: '', key: uid } as const
+    if ((await hub.order(loginNameOf(login), create)) === 'ok') this.#everybody.push(uid)
   }
 
   async #act(uid: UserId, topic: TopicName, command: Command, node = 1): Promise<void> {
@@ -298,10 +325,10 @@ export class DrawnFiles implements Story {
     if (got === content && ever.length > 0 && uses.length === 0)
       found.push('was deleted, and is served')
     const isShown = (it: Use): boolean => it.by !== 'message'
-    if (isPublic && !(uses.some(isShown) && ever.some((it) => isShown(it) && it.uid === uid)))
+    const mayShow = (it: Use): boolean => isShown(it) && (it.uid === uid || uid === '')
+    if (isPublic && !(uses.some(isShown) && ever.some(mayShow)))
       found.push('is served without a login')
-    if (!isPublic && got === content && uses.some((it) => isShown(it) && it.uid === uid))
-      found.push('needs a login')
+    if (!isPublic && got === content && uses.some(mayShow)) found.push('needs a login')
     if (manifest?.file === undefined) return found
     const names = uses.length + uses.filter(({ by }) => by === 'listed').length
     if (manifest.named !== names) found.push(`counts ${manifest.named} of ${names} names`)

@@ -25,6 +25,7 @@ export class FileNodes {
   readonly #streams = new Map<string, (() => void)[]>()
   /** `from to`, as far as `from` knows. */
   readonly #down = new Set<string>()
+  #commitsGo: Promise<void> = Promise.resolve()
 
   constructor(world: World, limits: FileLimits) {
     this.#world = world
@@ -46,6 +47,11 @@ export class FileNodes {
   /** No disk ends a sync during this time. */
   stall(ms: number): void {
     syncs.ended = new Promise((go) => this.#world.time.after(ms, go))
+  }
+
+  /** During this time the last request of each upload is held up, as by its link. */
+  holdCommits(ms: number): void {
+    this.#commitsGo = new Promise((go) => this.#world.time.after(ms, go))
   }
 
   /** Paths below `files/`. */
@@ -89,7 +95,10 @@ export class FileNodes {
       committed,
       ownedInTerm: (id) => (node.owner.owns(id) ? world.groups[id]!.term : undefined),
       ask: (entity, ask) => hub.ask(entity, ask),
-      order: (entity, ask) => hub.order(entity, ask),
+      order: async (entity, ask) => {
+        if (ask.kind === 'file-commit') await this.#commitsGo
+        return hub.order(entity, ask)
+      },
       isAnswering: (id) => hub.inspection.isAnswering(id),
       bulk: { openBulk: (to, header) => this.#stream(node, to, header) },
       pace: { take: async () => {} },

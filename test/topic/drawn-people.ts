@@ -9,7 +9,7 @@ import type { App, Move } from './drawn-links.ts'
 import type { World } from './world.ts'
 
 /** All must be quiet. */
-export async function upload(world: World, dice: Dice, uid: UserId): Promise<FileId> {
+export async function upload(world: World, dice: Dice, uid: UserId | ''): Promise<FileId> {
   const id = fileIdFromBytes(Uint8Array.from({ length: 16 }, () => dice.below(256)))
   await truthOf(world, id, { kind: 'file-begin', uid })
   await truthOf(world, id, { kind: 'file-commit', file: { size: 1, type: '', hash: 'f', at: 1 } })

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { CommandModule } from 'yargs'
+import type { AdminRefusal } from '../../admin/admin-refusals.ts'
 import type { Changed } from '../../admin/people.ts'
 import type { NodeStatus } from '../../admin/facts.ts'
 import type { AccountFacts, TopicFacts } from '../../chat/admin-views.ts'
@@ -10,15 +11,24 @@ import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
-import { deleteFile, unreadableFilesText, uploadedBy } from './file.ts'
+import { unreadableFilesText, uploadedBy } from './file.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 import { removeWritten } from './remove-written.ts'
 import { allGroups, TopicsUnreadable, visitWrittenIn } from './written-in.ts'
+import type { ReadingPlace } from './written-in.ts'
 
 type EraseArguments = Whereabouts & {
   readonly who: string
   readonly yes?: boolean
   readonly json: boolean
+}
+
+/** What the command has removed, and where. */
+interface Tally {
+  messages: number
+  readonly topics: Set<string>
+  /** How far each topic is read. */
+  readonly places: Map<string, ReadingPlace>
 }
 
 /** Progress tells of so many topics or files at a time, because each change is a line in a log. */
@@ -39,22 +49,22 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       throw new CommandFailed('usage', `this cannot be undone. If you mean ${who}, add --yes`)
     }
     const line = new ProgressLine()
-    const account = await silenced(who, where)
-    const { uid } = account
-    const tally = { messages: 0, topics: new Set([...account.topics, ...account.leftTopics]) }
-    const unreadable = await removeAllWritten(account, where, line, tally)
-    const { backups = null }: NodeStatus = await askPeople(where, (it) => it.status())
+    const found = await accountOf(who, where)
+    const { uid } = found
+    const tally: Tally = { messages: 0, topics: new Set(), places: new Map() }
+    const first = removeUntilDeletion(found, where, line, tally)
+    const { account, unreadable, backups } = await withCure(uid, 'is not erased yet', first)
     // Whoever repeats this command finds the account erased, and the cluster would say that there is none.
     const changed =
       account.erased !== true &&
       (await withCure(uid, 'may be deleted, but is not erased yet', forget(uid, where)))
     const filesLeft = 'is erased, but files of theirs may be left'
     const { files, left } = await withCure(uid, filesLeft, deleteUploads(uid, where, line))
-    const restoredLeft = 'is erased, but a restore may have brought messages of theirs back'
-    const again = removeAllWritten(account, where, line, tally, mayBeRestored)
-    unreadable.push(...(await withCure(uid, restoredLeft, again)))
     const tracesLeft = 'is erased, but groups may still know them'
-    unreadable.push(...(await withCure(uid, tracesLeft, tellUnlisted(account, where, line))))
+    unreadable.push(...(await withCure(uid, tracesLeft, tellTopics(account, where, line))))
+    const lateLeft = 'is erased, but messages of theirs may have come late or out of a backup'
+    const again = removeAllWritten(account, where, line, tally)
+    unreadable.push(...(await withCure(uid, lateLeft, again)))
     line.end()
     const faults = [
       ...(unreadable.length > 0 ? [new TopicsUnreadable([...new Set(unreadable)]).message] : []),
@@ -86,17 +96,36 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
   },
 }
 
-/** Suspends the user, so that they write no more. They may join topics until then, so the account is read again afterwards. */
-async function silenced(who: string, where: Whereabouts): Promise<AccountFacts> {
-  const read = (user: string): Promise<AccountFacts> =>
-    askPeople(where, (it) => it.people('GET', ['users', user]))
-  const account = await read(who)
-  if (account.state !== 'ok') return account
-  await askPeople(where, (it) => it.people('POST', ['users', account.uid, 'suspend']))
-  return read(account.uid)
+function accountOf(who: string, where: Whereabouts): Promise<AccountFacts> {
+  return askPeople(where, (it) => it.people('GET', ['users', who]))
 }
 
-/** The login name goes with the account. So if a step fails from then on, the operator needs the id. `state`: how far the user is erased. */
+/** For a refusal which says that nothing is left to do. */
+function unless(code: AdminRefusal): (error: unknown) => void {
+  return (error) => {
+    if (!(error instanceof AdminRefused && error.code === code)) throw error
+  }
+}
+
+/**
+ * Suspends the user, so that they write no more, and removes what they have written. They may join topics until then, and the
+ * account hears of that late. So it is read again, and a last time before its list goes.
+ */
+async function removeUntilDeletion(
+  { uid, state }: AccountFacts,
+  where: Whereabouts,
+  line: ProgressLine,
+  tally: Tally,
+) {
+  const suspend = ['users', uid, 'suspend']
+  if (state === 'ok')
+    await askPeople(where, (it) => it.people('POST', suspend).catch(unless('no-such-user')))
+  const unreadable = await removeAllWritten(await accountOf(uid, where), where, line, tally)
+  const { backups = null }: NodeStatus = await askPeople(where, (it) => it.status())
+  return { account: await accountOf(uid, where), unreadable, backups }
+}
+
+/** The login name goes with the account, whoever deletes it, and a repetition would meet its next user. So if a step fails, the operator needs the id. `state`: how far the user is erased. */
 async function withCure<T>(uid: string, state: string, step: Promise<T>): Promise<T> {
   try {
     return await step
@@ -133,9 +162,12 @@ function mayBeRestored(topic: string, where: Whereabouts): Promise<boolean> {
   )
 }
 
-/** Topics keep rows of who was a member or has written, and the account has told only those in its list. Returns those that cannot be read. */
-async function tellUnlisted(
-  { uid, isListWhole }: AccountFacts,
+/**
+ * Topics keep rows of who was a member or has written. The account tells only those in its list, and that may take long: until
+ * then a node that has not heard of the suspension lets the user write there. Returns those that cannot be read.
+ */
+async function tellTopics(
+  { uid, topics, leftTopics, isListWhole }: AccountFacts,
   where: Whereabouts,
   line: ProgressLine,
 ): Promise<string[]> {
@@ -148,17 +180,18 @@ async function tellUnlisted(
         else if (code !== 'no-such-topic') throw error
       }),
     )
-  await tell(sysTopic)
+  const listed = new Set([...topics, ...leftTopics, sysTopic])
+  for (const topic of listed) await tell(topic)
   let groups = 0
   for await (const { topic, open } of allGroups(where)) {
-    if (isListWhole === true && open === false) continue
+    if (listed.has(topic) || (isListWhole === true && open === false)) continue
     await tell(topic)
     if (++groups % shownAtOnce === 0) line.progress(`${groups} groups have forgotten them`)
   }
   return unreadable
 }
 
-/** Whoever names them. The account is gone by now, so no more come. Returns how many they were, and which may be left. */
+/** Whoever names them, and also those that are still coming. The account is gone by now, so no more begin. Returns how many they were, and which may be left. */
 async function deleteUploads(
   uid: string,
   where: Whereabouts,
@@ -166,24 +199,31 @@ async function deleteUploads(
 ): Promise<{ readonly files: number; readonly left: readonly FileId[] }> {
   let files = 0
   const left: FileId[] = []
-  for await (const { file } of uploadedBy(uid, where, left)) {
-    await deleteFile(file, where)
+  for await (const { file, isComing } of uploadedBy(uid, where, left)) {
+    // Its upload may have been given up by now, or a round may have removed it.
+    await askPeople(where, (it) =>
+      it.people('DELETE', ['files', file]).catch(unless('no-such-file')),
+    )
+    if (isComing === true) continue
     if (++files % shownAtOnce === 0) line.progress(`${files} files of ${uid}`)
   }
   return { files, left }
 }
 
-/** Adds to `tally` what it removes, and where. Returns the topics that cannot be read. */
+/** Adds to `tally` what it removes, and where. A second time it reads what has come since. Returns the topics that cannot be read. */
 function removeAllWritten(
   account: AccountFacts,
   where: Whereabouts,
   line: ProgressLine,
-  tally: { messages: number; readonly topics: Set<string> },
-  isDue: typeof mayBeRestored = async () => true,
+  tally: Tally,
 ): Promise<string[]> {
+  for (const topic of [...account.topics, ...account.leftTopics]) tally.topics.add(topic)
   let looked = 0
   return visitWrittenIn(account, where, async (topic) => {
-    const removed = (await isDue(topic, where)) ? await removeWritten(account.uid, topic, where) : 0
+    const place = tally.places.get(topic) ?? { since: 1 }
+    tally.places.set(topic, place)
+    if (place.since > 1 && (await mayBeRestored(topic, where))) place.since = 1
+    const removed = await removeWritten(account.uid, topic, where, place)
     if (removed > 0) tally.topics.add(topic)
     tally.messages += removed
     if (++looked % shownAtOnce === 0 || removed > 0) {

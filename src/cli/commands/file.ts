@@ -12,7 +12,7 @@ import { firstFaults, sizeText } from './backup-texts.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 
-/** All that a user has uploaded, and the cluster still keeps. Adds to `unreadable` the files that may be anybody's. */
+/** All that a user uploads or has uploaded, and the cluster still keeps. Adds to `unreadable` the files that may be anybody's. */
 export async function* uploadedBy(
   who: string,
   where: Whereabouts,
@@ -33,10 +33,6 @@ export function unreadableFilesText(files: readonly FileId[]): string {
   return `these files may be theirs: their manifests cannot be parsed. Read docs/operating/running.md, or give them up with flotilla file delete:\n${firstFaults(files)}`
 }
 
-export function deleteFile(file: FileId, where: Whereabouts): Promise<DeletedFile> {
-  return askPeople(where, (admin) => admin.people('DELETE', ['files', file]))
-}
-
 const listCommand: CommandModule<object, PeopleArguments & { who: string }> = {
   command: 'list <who>',
   describe: 'list the files that a user has uploaded, and that count for their quota',
@@ -48,7 +44,8 @@ const listCommand: CommandModule<object, PeopleArguments & { who: string }> = {
   handler: async ({ who, json, ...where }) => {
     const files: ListedFile[] = []
     const unreadable: FileId[] = []
-    for await (const file of uploadedBy(who, where, unreadable)) files.push(file)
+    for await (const file of uploadedBy(who, where, unreadable))
+      if (file.isComing !== true) files.push(file)
     if (unreadable.length > 0) say(unreadableFilesText(unreadable))
     files.sort((a, b) => a.at - b.at)
     if (json) return printJson({ files })
@@ -87,7 +84,9 @@ const deleteCommand: CommandModule<object, PeopleArguments & { name: string; yes
     if (yes !== true) {
       throw new CommandFailed('usage', `this cannot be undone. If you mean ${file}, add --yes`)
     }
-    const { uid, changed } = await deleteFile(file, where)
+    const { uid, changed } = await askPeople<DeletedFile>(where, (admin) =>
+      admin.people('DELETE', ['files', file]),
+    )
     if (json) return printJson({ deleted: file, uploader: uid, changed })
     const uploaded = uid === '' ? 'at a sign-up, or nobody knows by whom' : `by ${uid}`
     say(`${file} ${changed ? 'is deleted' : 'was deleted already'}. It was uploaded ${uploaded}`)

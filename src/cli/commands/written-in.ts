@@ -14,18 +14,25 @@ export class TopicsUnreadable extends CommandFailed {
   }
 }
 
-/** What a user has written in a topic, page by page. Throws TopicsUnreadable. */
+/** The first message of a topic that was not looked at. */
+export interface ReadingPlace {
+  since: number
+}
+
+/** What a user has written in a topic from `place` on, page by page. It moves `place`. Throws TopicsUnreadable. */
 export async function* writtenBy(
   uid: string,
   topic: string,
   where: Whereabouts,
+  place: ReadingPlace = { since: 1 },
 ): AsyncGenerator<MessagesPage['messages']> {
-  for (let since: number | null = 1; since !== null;) {
-    const query: Record<string, string> = { since: String(since), from: uid }
+  for (;;) {
+    const query: Record<string, string> = { since: String(place.since), from: uid }
     const page: MessagesPage | null = await lookAt(where, ['topics', topic, 'messages'], query)
     if (page === null) throw new TopicsUnreadable([topic])
     yield page.messages
-    since = page.next
+    if (page.next === null) return
+    place.since = page.next
   }
 }
 
