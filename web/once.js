@@ -137,9 +137,10 @@
         }
         round.isHeld = true
         // The SDK waits for 30 s, and some lines take longer. What comes late answers the next attempt: it has the same id.
-        if (error.code !== 504 && !isOver()) await new Promise((resolve) => setTimeout(resolve, pauseMs))
-        // Also without a connection: the earlier ones may go on with the next, and this one must stay behind them.
+        const pause = error.code !== 504 && new Promise((resolve) => setTimeout(resolve, pauseMs))
+        // It stays behind the earlier ones. If they are given up, so is this one at once: the app sends all again in their order.
         await Promise.allSettled(earlier)
+        if (!isOver()) await pause
         if (isOver()) throw error
       }
     }

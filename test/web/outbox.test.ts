@@ -94,9 +94,11 @@ class Tab {
   }
 
   /** The connection breaks, and a moment later there is a new one. */
-  async reconnect(): Promise<void> {
+  async reconnect(meanwhile = () => {}): Promise<void> {
     this.underWay.length = 0
     this.#tinode._connection.onDisconnect(Object.assign(new Error('broken'), { code: 503 }))
+    await setImmediate()
+    meanwhile()
     await setImmediate()
     this.#tinode._authenticated = true
     await this.goOn()
@@ -212,6 +214,17 @@ test.for([0, 4])(
     expect([await tab.storeAll(), tab.said]).toEqual([texts(50), []])
   },
 )
+
+test('an outbox keeps its order if only the first of its pauses ends without a connection', async () => {
+  const pauses: (() => void)[] = []
+  const tab = await new Device().tab((then) => pauses.push(then))
+  await tab.write(...texts(20))
+  await tab.answer(4, 503)
+  await tab.reconnect(pauses.shift())
+  for (const end of pauses) end()
+  await setImmediate()
+  expect(await tab.storeAll()).toEqual(texts(20))
+})
 
 test('a call does not wait for a message that is stuck: it would ring when nobody calls any more', async () => {
   const tab = await new Device().tab(() => {})
