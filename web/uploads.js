@@ -242,28 +242,12 @@
     return topic
   }
 
-  /** By chat, the messages that an earlier page has left on this device. @param {any} tinode */
-  const recall = async (tinode) => {
-    /** @type {any[]} */
-    const chats = []
-    tinode.getMeTopic().contacts((/** @type {any} */ chat) => void chats.push(chat))
-    for (const chat of chats) {
-      const left = await tinode._db.readMessages(chat.name, { since: firstWaiting })
-      if (left.length > 0 && !chat.isSubscribed())
-        await chat._loadMessages(tinode._db, { since: firstWaiting })
-    }
-  }
-  /** Whose messages have been recalled. */
-  let recalled = ''
   let isSending = false
   const sendWaiting = async () => {
     const { tinode } = flotilla.app ?? {}
     if (isSending || !tinode?.isAuthenticated() || !tinode.getMeTopic().isSubscribed()) return
     isSending = true
     try {
-      const user = tinode.getCurrentUserID()
-      if (recalled !== user) await recall(tinode)
-      recalled = user
       /** @type {string[]} */
       const names = []
       tinode.getMeTopic().contacts((/** @type {any} */ { name }) => void names.push(name))

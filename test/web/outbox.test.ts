@@ -15,6 +15,8 @@ class Device {
   readonly rows = new Map<number, any>()
   /** Ranges of messages that were deleted. */
   readonly deleted: { low: number }[] = []
+  /** What the latest tab does every few seconds. */
+  look = async (): Promise<void> => {}
   readonly #listeners: { onmessage?: (event: object) => void }[] = []
 
   /** A tab with the chat open. Its pauses take no time, unless `setTimeout` keeps them. */
@@ -31,7 +33,8 @@ class Device {
         for (const other of listeners) if (other !== this) other.onmessage?.({ data })
       }
     }
-    const globals = { BroadcastChannel, setTimeout }
+    const setInterval = (look: () => Promise<void>) => (this.look = look)
+    const globals = { BroadcastChannel, setTimeout, setInterval }
     const IDBKeyRange = { bound: () => {} }
     const { tinode, said } = loggedInPage(['once.js', 'uploads.js'], globals, { IDBKeyRange })
     Object.assign(tinode._db, {
@@ -268,4 +271,19 @@ test.for([403, 486, 503])('a call that gets %i says why, and does not go again',
   await setImmediate()
   await tab.answer(1, code)
   expect([tab.underWay, tab.said]).toEqual([[], [`Not sent: because (${code})`]])
+})
+
+test('what the app removes while the page looks for messages that wait stays away', async () => {
+  for (let steps = 0; steps < 12; steps++) {
+    const device = new Device()
+    await (await device.tab()).write('a call that has failed')
+    const { chat } = await device.tab()
+    Object.assign(chat, { _attached: false, _new: false })
+    chat._tinode.getMeTopic()._attached = true
+    const looked = device.look()
+    for (let step = 0; step < steps; step++) await Promise.resolve()
+    chat.flushMessage(firstWaiting)
+    await looked
+    expect([steps, chat.messageCount()]).toEqual([steps, 0])
+  }
 })
