@@ -88,6 +88,18 @@
     }
   }
 
+  /** What people have filled in for new groups, and was sent. @type {WeakSet<object>} */
+  const sentForms = new WeakSet()
+  /**
+   * The app makes a group whenever its address names a new one: again at "Back", after a reload, and if the answer was lost.
+   * @param {object} [form]
+   */
+  const makeOnce = (form) => {
+    if (form && !sentForms.has(form)) return void sentForms.add(form)
+    location.replace('#/')
+    throw new Error('nobody has asked for another group')
+  }
+
   /** @type {WeakSet<object>} */
   const watched = new WeakSet()
   /** @param {string} name @param {any[]} args */
@@ -95,6 +107,7 @@
     const [me, chat] = [this.getMeTopic(), this.cacheGetTopic(name)]
     if (!watched.has(me)) watch(this, me)
     watched.add(me)
+    if (Tinode.isNewGroupTopicName(name)) makeOnce(args[1])
     // The app does not wait for the list of chats.
     if (chat?.isCommType() && !isWanted(chat) && listed !== this.getServerInfo()) {
       await me.getMeta(me.startMetaQuery().withOneSub(new Date(1), name).build())
