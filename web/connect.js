@@ -72,16 +72,24 @@
   // that nobody has closed. The browser would find out after a quarter of an hour.
   /** How often the page looks whether something has come, ms. */
   const lookMs = 5_000
-  /** After so many looks in vain it asks the node for a sign of life, and after so many it gives the connection up. */
+  /** After so many looks in vain it asks the node for a sign of life, and after so many it gives the connection up. One that is not open yet cannot ask. */
   const [asksAfter, endsAfter] = [6, 15]
   /** If so much time lies between two looks, the device has slept, and the node has closed the connection long ago, ms. */
   const sleptMs = 90_000
+
+  /** Uploads and downloads that have not ended. @type {Set<XMLHttpRequest>} */
+  const transfers = new Set()
 
   /** Over a line that is gone, the browser would wait a minute for the other side before it says so. @param {WebSocket} socket */
   const giveUp = (socket) => {
     socket.close()
     socket.dispatchEvent(new CloseEvent('close'))
     socket.onclose = null
+    // They went the same way. After an error `uploads.js` tries again; an abort alone would say that somebody has cancelled.
+    for (const transfer of transfers) {
+      transfer.dispatchEvent(new ProgressEvent('error'))
+      transfer.abort()
+    }
   }
 
   /** @param {WebSocket} socket */
@@ -90,12 +98,11 @@
     const timer = setInterval(() => {
       const hasSlept = Date.now() - looked > sleptMs
       looked = Date.now()
-      if (socket.readyState !== 1) return // it is not open yet, or not any more
-      if (hasSlept) return giveUp(socket)
+      if (socket.readyState > 1) return // it is being closed
       inVain++
-      if (inVain === asksAfter)
-        socket.send('1') // which every node answers at once
-      else if (inVain === endsAfter) giveUp(socket)
+      const isOpen = socket.readyState === 1
+      if (hasSlept || inVain === (isOpen ? endsAfter : asksAfter)) giveUp(socket)
+      else if (inVain === asksAfter) socket.send('1') // which every node answers at once
     }, lookMs)
     socket.addEventListener('message', () => (inVain = 0))
     socket.addEventListener('close', () => clearInterval(timer))
@@ -127,6 +134,8 @@
   /** @this {XMLHttpRequest} @param {[string, string | URL, ...any]} args */
   XMLHttpRequest.prototype.open = function (...args) {
     args[1] = leadTo(args[1]) ?? args[1]
+    transfers.add(this)
+    this.addEventListener('loadend', () => transfers.delete(this))
     return open.apply(this, /** @type {any} */ (args))
   }
 

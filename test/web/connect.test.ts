@@ -49,9 +49,12 @@ function page(
       this.hear('close')
     }
   }
-  class XMLHttpRequest {
+  class XMLHttpRequest extends EventTarget {
     open(_method: string, url: string | URL): void {
       went.push(String(url))
+    }
+    abort(): void {
+      for (const type of ['abort', 'loadend']) this.dispatchEvent(new Event(type))
     }
   }
   class Shown {
@@ -92,6 +95,7 @@ function page(
     HTMLImageElement,
     HTMLMediaElement,
     fetch: load,
+    ProgressEvent: Event,
     Date: { now: () => now },
     CloseEvent: class {
       type: string
@@ -120,7 +124,11 @@ function page(
     /** The node has answered. */
     answered: () => new Promise((go) => setImmediate(go)),
     connect: (host = 'a:1'): WebSocket => new window.WebSocket(`ws://${host}/v0/channels?apikey=k`),
-    fetch: (url: string) => new XMLHttpRequest().open('GET', url),
+    fetch: (url: string): EventTarget => {
+      const request = new XMLHttpRequest()
+      request.open('GET', url)
+      return request
+    },
     /** As React does it, with a picture and a sound. */
     show: (url: string) => {
       for (const Element of elements) {
@@ -215,6 +223,31 @@ test('a connection over which nothing comes is asked for a sign of life, and giv
   expect(socket.sent.length).toBe(4)
   connect()
   expect(went.at(-1)).toMatch('ws://b:2/')
+})
+
+test('a connection that a node does not open is given up, and the next goes to another', () => {
+  const { went, connect, look } = page('http://a:1/', ['a:1', 'b:2'])
+  const socket = Object.assign(connect(), { readyState: 0 })
+  look(5)
+  expect(socket.readyState).toBe(0)
+  look(1)
+  expect([socket.readyState, socket.sent]).toEqual([2, []])
+  connect()
+  expect(went.at(-1)).toMatch('ws://b:2/')
+})
+
+test('an upload fails with the connection that is given up, so that it can go to another node', () => {
+  const { connect, fetch, look } = page('http://a:1/', ['a:1', 'b:2'])
+  connect()
+  const heard: string[] = []
+  const [ended, upload] = [fetch('/v0/file/u/'), fetch('/v0/file/u/')]
+  for (const request of [ended, upload])
+    for (const type of ['error', 'abort']) request.addEventListener(type, () => heard.push(type))
+  ended.dispatchEvent(new Event('loadend'))
+  look(14)
+  expect(heard).toEqual([])
+  look(1)
+  expect(heard).toEqual(['error', 'abort'])
 })
 
 test('a laptop that has slept connects again at once', () => {
