@@ -60,6 +60,16 @@ const retryChange = [
 /** The app failed at a call that was refused, and went on as if it rang: `[of the app, ours]`. */
 const refusedCallChange = ['e=>e.code<200||e.code>=300||!e.params', 'e=>!e||e.code>=300||!e.params']
 
+/** A page that was away when its call ended rang on. Each end is also stored, as an edit: `[of the app, ours]`. */
+const endedCallChange = [
+  'handleDataMessage(e){',
+  'handleDataMessage(e){e.topic==this.state.callTopic&&e.head?.replace==":"+this.state.callSeq&&' +
+    '["finished","declined","missed","disconnected"].includes(e.head.webrtc)&&this.handleCallClose();',
+]
+
+/** Without a connection the app failed to decline a call, and rang on: `[of the app, ours]`. */
+const hangUpChange = ['handleCallHangup(e,t){', 'handleCallHangup(e,t){if(!this.tinode.isConnected())return;']
+
 /** English texts that do not tell newcomers how to begin: `[of the app, ours]`. */
 const textChanges = [
   ['List like email:alice@example.com, tel:17025550003...', 'Login name of a friend'],
@@ -275,7 +285,7 @@ export function changedScript(file, original, version) {
     for (const [old, by] of [...pushChanges, ...userChanges, ...returnChanges, retryChange, resetChange])
       text = replaced(text, old, by)
     for (const change of [...passwordChanges, ...rightsChanges]) text = replaced(text, ...change)
-    text = replaced(text, ...refusedCallChange)
+    for (const change of [refusedCallChange, endedCallChange, hangUpChange]) text = replaced(text, ...change)
     text = replaced(text, ...elementChange)
     text = replaced(text, ...escapeChange)
     text = replaced(text, ...pictureChange)

@@ -56,3 +56,10 @@ export function loggedInPage(scripts: readonly string[], globals: object = {}, o
     runInNewContext(readFileSync(join(root, 'web', script), 'utf8'), page)
   return { flotilla, tinode, sent, said, answer }
 }
+
+/** A method of the app as the page has it, after a build. It ends where the next one begins. `globals`: the constants that it reads. */
+export function appMethod(name: string, globals = {}): (...args: unknown[]) => void {
+  const script = readFileSync(join(root, 'dist/web/umd/index.prod.js'), 'utf8')
+  const [method] = new RegExp(`(?<=})${name}\\(.*?}(?=(handle\\w+|render)\\()`).exec(script)!
+  return runInNewContext(`({ ${method} }).${name}`, globals)
+}

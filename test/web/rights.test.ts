@@ -1,16 +1,5 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
-import { root } from '../tidy-scan.ts'
-import { loggedInPage } from './page-sdk.ts'
-
-/** A method of the app as the page has it, after a build. It ends where the next one begins. */
-function appMethod(name: string): (...args: unknown[]) => void {
-  const script = readFileSync(join(root, 'dist/web/umd/index.prod.js'), 'utf8')
-  const [method] = new RegExp(`(?<=})${name}\\(.*?}(?=handle\\w+\\()`).exec(script)!
-  return runInNewContext(`({ ${method} }).${name}`)
-}
+import { appMethod, loggedInPage } from './page-sdk.ts'
 
 test.for([
   ['handleNewChatInvitation', 'grpA', ['grpA', 'block'], 'RW'],
