@@ -70,6 +70,9 @@ const endedCallChange = [
 /** Without a connection the app failed to decline a call, and rang on: `[of the app, ours]`. */
 const hangUpChange = ['handleCallHangup(e,t){', 'handleCallHangup(e,t){if(!this.tinode.isConnected())return;']
 
+/** `unanswered.js` shows the app's dialog, also before a login: `[of the app, ours]`. */
+const alertChange = ['this.handleShowAlert=', 'flotilla.showAlert=this.handleShowAlert=']
+
 /** English texts that do not tell newcomers how to begin: `[of the app, ours]`. */
 const textChanges = [
   ['List like email:alice@example.com, tel:17025550003...', 'Login name of a friend'],
@@ -286,6 +289,7 @@ export function changedScript(file, original, version) {
       text = replaced(text, old, by)
     for (const change of [...passwordChanges, ...rightsChanges]) text = replaced(text, ...change)
     for (const change of [refusedCallChange, endedCallChange, hangUpChange]) text = replaced(text, ...change)
+    text = replaced(text, ...alertChange)
     text = replaced(text, ...elementChange)
     text = replaced(text, ...escapeChange)
     text = replaced(text, ...pictureChange)

@@ -161,6 +161,7 @@ function collectPage(version) {
     'spoken.js',
     'switching.js',
     'timers.js',
+    'unanswered.js',
     'unreadable.js',
     'uploads.js',
   ])
