@@ -65,11 +65,12 @@ export default defineConfig({
     env: { NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} ${optimizeLater}` },
     reporters: ['default'],
     setupFiles: 'PROPERTY_SEED' in process.env ? ['test/property-seed.ts'] : [],
+    // They run in the order of their names. The long files are in the first, so that no core waits for one of them at the end.
     projects: [
       {
         extends: true,
         test: {
-          name: 'product',
+          name: 'alone',
           include: ['test/**/*.test.ts'],
           exclude: [withMutants, ...inMemory, ...outerRooms],
         },
