@@ -15,7 +15,7 @@ import type { FileFacts } from '../../chat/ask.ts'
 import type { FileId } from '../../ids/file-id.ts'
 import type { GroupId } from '../../ids/group-id.ts'
 import type { AdminClient } from './admin-client.ts'
-import { AdminRefused, AdminUnanswered, AdminUnclear } from './admin-client.ts'
+import { AdminRefused, AdminUnanswered, AdminUnclear, refusesToken } from './admin-client.ts'
 
 /** A part is there within ms, or after an election. ms */
 const partTimeoutMs = 40_000
@@ -123,7 +123,8 @@ export class ClusterCut implements BackupSource {
     try {
       yield* fetchFile(this.#parts, this.#path, file, 0, size)
     } catch (error) {
-      if (!(error instanceof AdminRefused)) throw error
+      // After a change of the secret no further file would come, and the backup would be saved without them.
+      if (!(error instanceof AdminRefused) || refusesToken(error)) throw error
       // Without the words that the backup has ended: it goes on.
       this.fileProblems.set(
         file,
@@ -154,7 +155,7 @@ export class ClusterCut implements BackupSource {
     clearInterval(this.#touching)
     await this.#parts.call('DELETE', this.#path).catch((error: unknown) => {
       // What was read stays good, and the nodes give up the cut by themselves.
-      if (!(error instanceof AdminUnanswered)) throw error
+      if (!(error instanceof AdminUnanswered || refusesToken(error))) throw error
     })
     this.#parts.close()
   }
