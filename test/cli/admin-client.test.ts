@@ -1,8 +1,9 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
+import type { Credentials } from '../../src/cli/cluster/admin-client.ts'
 import { askAny, findCluster } from '../../src/cli/cluster/find-cluster.ts'
 
 test('requests that begin together all get the token that the node asks for', async () => {
@@ -21,6 +22,45 @@ test('requests that begin together all get the token that the node asks for', as
   await expect(answers).resolves.toEqual([{}, {}, {}])
   node.closeAllConnections()
   node.close()
+})
+
+describe('the secret is changed while a command runs', () => {
+  /** The node has taken the token `old` once, and now takes only `new`. */
+  async function changedUnder(credentials: Credentials): Promise<AdminClient> {
+    let token = 'old'
+    const node = createServer(({ headers }, response) => {
+      const isAllowed = headers.authorization === `Bearer ${token}`
+      response.writeHead(isAllowed ? 200 : 401, {
+        'content-type': 'application/json',
+        ...(isAllowed ? {} : { 'www-authenticate': 'Bearer realm="c"' }),
+      })
+      response.end(isAllowed ? '{}' : '{"error":"not-allowed"}')
+    }).listen(0, '127.0.0.1')
+    onTestFinished(() => node.close().closeAllConnections())
+    await once(node, 'listening')
+    const address = `127.0.0.1:${(node.address() as AddressInfo).port}`
+    const admin = new AdminClient(address, 2_000, credentials)
+    await admin.status()
+    token = 'new'
+    return admin
+  }
+
+  test.each([
+    ['has it', [['old'], ['new', 'old']]],
+    ['gets it a moment later', [['old'], ['old'], ['new']]],
+  ])('it goes on if the node of this machine %s', async (_when, readings) => {
+    const admin = await changedUnder(() => (readings.length > 1 ? readings.shift()! : readings[0]!))
+    await expect(Promise.all([admin.status(), admin.ring()])).resolves.toEqual([{}, {}])
+    await expect(admin.token()).resolves.toBe('new')
+  })
+
+  test('without the new one it says what has happened', async () => {
+    const admin = await changedUnder(() => ['old'])
+    let now = performance.now()
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => (now += 60_000))
+    onTestFinished(() => clock.mockRestore())
+    await expect(admin.status()).rejects.toThrow(/changed while this command ran\. Run it again/)
+  })
 })
 
 test('a node that starts is named once in the complaint', async () => {

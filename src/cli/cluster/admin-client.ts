@@ -1,5 +1,6 @@
 import type { Agent } from 'node:http'
 import { userInfo } from 'node:os'
+import { setTimeout as pause } from 'node:timers/promises'
 import { adminCall, whyNotNode, whyUnanswered } from '../../admin/admin-call.ts'
 import type { AdminCall, AdminReply } from '../../admin/admin-call.ts'
 import { isAdminRefusal } from '../../admin/admin-refusals.ts'
@@ -80,6 +81,12 @@ export class AdminUnanswered extends CommandFailed {
 
 export const otherToken =
   'this cluster does not take the admin token that was sent. Was its secret changed, or is it another cluster? `secrets.json` in the data folder of a node has the secret that counts: say --secret-file'
+const changedSecret =
+  'the secret of the cluster was changed while this command ran. Run it again; if no node runs on this machine, give --secret-file a new copy of `secrets.json` from the data folder of a node'
+
+/** A command that loses its token to a new secret waits so long for that to reach the node of this machine, ms. Above: it fails. */
+const newSecretMs = 3_000
+const lookEveryMs = 100
 
 /** A change waits for the meta leader, and perhaps for another node in between, ms. */
 const changeTimeoutMs = 9_000
@@ -96,6 +103,8 @@ export class AdminClient {
   readonly #credentials: Credentials
   /** Known once a node has wanted it. */
   #adminToken: string | undefined
+  /** The node has taken a token. If it refuses that later, the secret was changed. */
+  #wasLetIn = false
   /** The address has answered in a way that only a node does. */
   #isNode = false
 
@@ -273,7 +282,7 @@ export class AdminClient {
     return reply
   }
 
-  /** The first time without the admin token. If the node wants it, the node names its cluster. */
+  /** The first time without the admin token. If the node wants it, or another one by now, the node names its cluster. */
   async #call(
     method: 'GET' | 'POST' | 'DELETE',
     path: string,
@@ -284,18 +293,27 @@ export class AdminClient {
     const call = { method, path, body, timeoutMs, ...more, operator: operatorName() }
     const sent = this.#adminToken // another call may set it meanwhile
     let reply = await this.#send({ ...call, adminToken: sent }, isChange && sent !== undefined)
-    if (reply.code !== 401 || reply.realm === null || sent !== undefined) return reply
+    const { realm } = reply
+    if (reply.code !== 401 || realm === null) return reply
     // Another service that asks for a token does not get it.
     if ((reply.body as { error?: unknown } | null)?.error !== 'not-allowed')
       throw this.#refusal(reply)
     this.#isNode = true
-    const known = this.#adminToken
-    for (const adminToken of known === undefined ? this.#credentials(reply.realm) : [known]) {
-      reply = await this.#send({ ...call, adminToken }, isChange)
-      this.#adminToken = adminToken
-      if (reply.code !== 401) break
+    const tried = new Set([undefined, sent])
+    const end = performance.now() + newSecretMs
+    for (;;) {
+      for (const adminToken of [this.#adminToken, ...this.#credentials(realm)]) {
+        if (tried.has(adminToken)) continue
+        tried.add(adminToken)
+        reply = await this.#send({ ...call, adminToken }, isChange)
+        this.#adminToken = adminToken
+        if (reply.code === 401) continue
+        this.#wasLetIn = true
+        return reply
+      }
+      if (!this.#wasLetIn || performance.now() > end) return reply
+      await pause(lookEveryMs)
     }
-    return reply
   }
 
   /** Throws AdminUnanswered. `mayChange`: it asks for a change, and has the token for that. */
@@ -323,7 +341,7 @@ export class AdminClient {
       return new AdminUnclear(this.address, 'programs call the API there; name the admin address')
     }
     if (error === 'not-allowed' && this.#adminToken !== undefined) {
-      return new AdminRefused(error, otherToken)
+      return new AdminRefused(error, this.#wasLetIn ? changedSecret : otherToken)
     }
     if (isAdminRefusal(error)) return new AdminRefused(error, String(says))
     if (error === 'starting') return new AdminUnclear(this.address, 'it is still starting')
