@@ -240,6 +240,11 @@ export class ClusterSecrets {
     return secretId(this.newest) !== before
   }
 
+  /** Adds what this node knows to another data folder, whose node must not run. Throws ConfigRefused. */
+  shareWith(data: string): void {
+    new ClusterSecrets(this.#first, data, this.#clusterName, this.#fatal).take(this.bundle())
+  }
+
   /**
    * Makes a new secret. Login tokens that older ones have signed are accepted for `keepLoginsMs` at most. `unheard`: members
    * that may have made one of which nobody knows. A version is left out for each, so that theirs does not overrule this one.

@@ -11,6 +11,7 @@ import { edgeHeapBytes } from '../config/machine-limits.ts'
 import { membershipFile, readMembership, rememberProfile } from '../config/membership.ts'
 import { environmentName, optionNames } from '../config/options.ts'
 import type { Options } from '../config/options.ts'
+import type { ClusterSecrets } from '../config/secret-versions.ts'
 import { Backoff } from '../peer/backoff.ts'
 import type { Cancel, Clock, Counter, Gauge, Logger, Metrics, Random, Timers } from '../ports.ts'
 import { limitNews } from './data-node-beside.ts'
@@ -24,6 +25,7 @@ export interface EdgeProcessesDeps {
   readonly config: NodeConfig
   readonly count: number
   readonly administration: Pick<Administration, 'newToken' | 'remove'>
+  readonly secrets: Pick<ClusterSecrets, 'shareWith'>
   readonly clock: Clock
   readonly timers: Timers
   readonly random: Random
@@ -155,6 +157,8 @@ export class EdgeProcesses {
       if (edge.isRefused) await this.#forget(edge)
       edge.isRefused = false
       rememberProfile(edge.data, this.#deps.config.cluster.profile)
+      // No link would bring it a secret that it has missed, once the one before has ended.
+      if (isMember(edge)) this.#deps.secrets.shareWith(edge.data)
       const words = await this.#wordsFor(edge)
       const token = isMember(edge) ? '' : await this.#newToken()
       if (!this.#isStopping) this.#fork(edge, words, token)

@@ -57,6 +57,22 @@ test('nodes know the same in the end, in whatever order they tell each other', (
   )
 })
 
+test('another folder gets the secrets that it lacks, and keeps a newer one', () => {
+  const beside = mkdtempSync(join(dir, 'edge-'))
+  const openBeside = () => new ClusterSecrets(first, beside, 'c', () => {})
+  const node = open()
+  node.shareWith(beside)
+  expect(existsSync(join(beside, secretsFile))).toBe(false)
+  node.rotate(0, 0)
+  node.endOlder()
+  node.shareWith(beside)
+  const edge = openBeside()
+  expect(edge.versions).toEqual(node.versions)
+  edge.rotate(0, 0)
+  node.shareWith(beside)
+  expect(openBeside().versions).toEqual(edge.versions)
+})
+
 test('a secret that was never changed stands for itself, as a file and for nodes that join', () => {
   const secrets = open()
   expect(secrets.bundle()).toEqual(first)

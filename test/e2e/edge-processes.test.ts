@@ -6,6 +6,7 @@ import { expect, test } from 'vitest'
 import type { NodesReport } from '../../src/admin/facts.ts'
 import type { VitalsReport } from '../../src/admin/vitals.ts'
 import { readMembership, rememberProfile } from '../../src/config/membership.ts'
+import { ClusterSecrets } from '../../src/config/secret-versions.ts'
 import { TestCluster, until } from './cluster.ts'
 import { RawClient } from './raw-client.ts'
 import { stockApiKey } from './stock-client.ts'
@@ -80,6 +81,11 @@ test('two edges beside a node take its clients at one address', async () => {
 
   // With one edge less the other is no member any more. The one that stays takes the profile of the node.
   rememberProfile(join(data, 'edges/1'), 'production')
+  // It also takes the secret of the node, which was copied by hand into that folder alone.
+  const founding = readFileSync(join(cluster.dir, 'secret'))
+  const secrets = new ClusterSecrets(founding, data, 'e2e', () => {})
+  secrets.rotate(Date.now(), 0)
+  secrets.endOlder()
   ;(node as { serve: readonly string[] }).serve = [...node!.serve, '--edges', '1']
   await cluster.restart(0)
   await until('no folder of the second', () => !existsSync(join(data, 'edges/2')), 60_000)
