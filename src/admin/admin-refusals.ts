@@ -338,7 +338,7 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     status: 409,
     passing: true,
     says: (what) =>
-      `${what} does not have the present secret yet. If somebody has just changed it, that takes a second or two: flotilla secret status. If ${what} is down, start it; if it will not come back: flotilla nodes remove ${what} --dead`,
+      `${what} does not have the present secret yet. If somebody has just changed it, that takes a second or two: flotilla secret status. If ${what} is down, start it; if it will not come back: flotilla nodes remove ${what} --dead. If you cannot wait, shut it out first: flotilla secret end`,
   },
   'secret-of-minority': {
     status: 409,
