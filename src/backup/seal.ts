@@ -95,7 +95,7 @@ export class Seal {
     const fitting = keyForms(this.#secret!).find(({ bytes }) => new Seal(bytes).#opens(packed))
     return new BackupUnusable(
       fitting === undefined
-        ? `${path} is damaged, or encrypted with another key: check --key-file. Each of its bytes counts`
+        ? `${path} is damaged, or encrypted with another key: check --key-file. Each of its bytes counts. A new key needs a new place`
         : `${path} is encrypted with a key that differs from this key file only in what you cannot see, such as a line end. Make the right file from it: ${fitting.command}`,
     )
   }

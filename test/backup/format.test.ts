@@ -62,6 +62,7 @@ test('without its key, or with another one, an encrypted backup says so', async 
   const packed = await new Seal(key).pack(content)
   await expect(new Seal(null).unpack(packed, 'x')).rejects.toThrow('--key-file')
   await expect(new Seal(Buffer.alloc(32, 8)).unpack(packed, 'x')).rejects.toThrow('--key-file')
+  await expect(new Seal(Buffer.alloc(32, 8)).unpack(packed, 'x')).rejects.toThrow('a new place')
   expect(new Seal(key).nameOf(content)).not.toBe(new Seal(null).nameOf(content))
 })
 

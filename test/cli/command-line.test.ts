@@ -340,7 +340,7 @@ test('config check refuses files that a start would refuse', async () => {
   const refused = { code: exitCodes.config.code, out: '' }
   const make = ['key', 'new', '--secret-file', join(dir, 'shared')]
   expect(await check()).toMatchObject({ ...refused, err: expect.stringContaining(make.join(' ')) })
-  await flotilla(make)
+  expect((await flotilla(make)).err).toContain('keep a copy where the cluster is not')
   const { err, ...rest } = await check()
   expect(rest).toEqual(refused)
   for (const name of Object.keys(named)) expect(err).toContain(`options.${name}: `)

@@ -91,7 +91,7 @@ function newSecret(path: string, json: boolean): void {
   else
     say(
       made
-        ? `made ${file}; copy it to every node, mode 0600, and nowhere else`
+        ? `made ${file}; copy it to every node, mode 0600, and keep a copy where the cluster is not: a restore needs it`
         : `${file} is there already; kept`,
     )
 }
