@@ -1,5 +1,4 @@
 import type { NodeConfig } from '../config/config.ts'
-import { sharedSettings } from '../config/shared-options.ts'
 import type { GroupHost } from '../group/group-host.ts'
 import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -58,7 +57,8 @@ const restFactor = 50
 
 export interface NodeFactsDeps {
   readonly identity: Identity
-  readonly config: Pick<NodeConfig, 'cluster' | 'options'>
+  readonly config: Pick<NodeConfig, 'cluster'>
+  readonly settings: Readonly<Record<string, string>>
   readonly version: string
   readonly clock: Clock
   readonly timers: Timers
@@ -262,7 +262,7 @@ export class NodeFactsReader implements NodeFacts {
       peerCertificateEnds: this.#of.peerCertificateEnds(),
       peerCertificateFault: this.#of.peerCertificateFault(),
       clientCertificateFault: this.#of.clientCertificateFault(),
-      settings: sharedSettings(config.options),
+      settings: this.#of.settings,
       profile: config.cluster.profile,
     }
   }

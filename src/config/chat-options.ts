@@ -127,6 +127,7 @@ export const chatOptions = {
     type: 'path',
     default: '',
     section: 'chat',
+    isShared: true,
     says: 'File with the secret that the TURN servers share with the nodes (`static-auth-secret` of coturn). Each client gets credentials of its own.',
   },
   'turn-credential-lifetime-s': {

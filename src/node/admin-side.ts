@@ -2,6 +2,7 @@ import { Digests } from '../admin/digest.ts'
 import { NodeFactsReader } from '../admin/node-facts.ts'
 import type { NodeFactsDeps } from '../admin/node-facts.ts'
 import type { NodeConfig } from '../config/config.ts'
+import { sharedSettings } from '../config/shared-options.ts'
 import { liveMembers, roleOf } from '../meta/meta-state.ts'
 import type { MessageRouter } from '../peer/message-router.ts'
 import type { Store } from '../store/store.ts'
@@ -18,6 +19,7 @@ export function nodeFactsOf(
     | 'timers'
     | 'metrics'
     | 'version'
+    | 'settings'
     | 'startedAt'
     | 'digest'
     | 'vitals'
@@ -67,6 +69,8 @@ export function nodeFactsOf(
     timers,
     metrics,
     version,
+    // As the node has read its files at its start: a later edit does not count yet.
+    settings: sharedSettings(config.options, node.keys.clusterKey),
     startedAt: clock.monotonic(),
     digest: () => digests.report(),
     vitals: () => questions.vitals(),

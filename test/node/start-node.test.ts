@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import { expect, test, vi } from 'vitest'
+import type { NodeStatus } from '../../src/admin/facts.ts'
 import { FlotillaNode } from '../../src/node/node.ts'
 import { NodeRun } from '../../src/node/run-node.ts'
 import { FlotillaClient } from '../../src/client/client.ts'
@@ -221,6 +222,24 @@ test('P11: after a fatal error it serves nobody, although its process goes on', 
 test('what is wrong with the options is said', async () => {
   const wrong = startNode({ options: { 'max-message-sise': 1 } })
   await expect(wrong).rejects.toThrow(/max-message-s/)
+})
+
+test('its status tells of the files of settings that it has started with', async () => {
+  const data = mkdtempSync(join(tmpdir(), 'flotilla-settings-'))
+  const file = join(data, 'turn')
+  const start = () => startNode({ data: join(data, 'node'), options: { 'turn-secret': file } })
+  const told = async ({ admin }: { admin: string }) =>
+    ((await (await fetch(`http://${admin}/v1/status`)).json()) as NodeStatus).settings
+  writeFileSync(file, 'old')
+  const first = await start()
+  const old = await told(first)
+  writeFileSync(file, 'new')
+  expect(await told(first)).toEqual(old)
+  await first.close()
+  const second = await start()
+  expect(await told(second)).not.toEqual(old)
+  await second.close()
+  rmSync(data, { recursive: true })
 })
 
 /** The folder is free: a node can be started in it, in this process. */

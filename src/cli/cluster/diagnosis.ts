@@ -142,7 +142,7 @@ function otherOptions(found: readonly Found[]): Finding {
   }
   return finding('options', 'care', found, ({ status }) => ownSettings(status, found), {
     good,
-    cure: 'give all nodes the same cluster file and environment, and restart those that differ one by one',
+    cure: 'give all nodes the same cluster file, environment and files of settings, and restart those that differ one by one',
   })
 }
 
