@@ -100,6 +100,23 @@
     throw new Error('nobody has asked for another group')
   }
 
+  /** "Back" or "Forward" has led to this address. The page marks each that it shows, and a link makes one without a mark. */
+  let isRevisit = false
+  const mark = () => history.replaceState('shown', '')
+  mark()
+  window.addEventListener('popstate', ({ state }) => {
+    isRevisit = state !== null
+    mark()
+  })
+  /** "Back" joined a group that was just left, and lifted a block. @param {any} chat */
+  const stayOut = (chat) => {
+    if (!isRevisit || openChat() !== chat.name || chat.acs.isJoiner('want')) return
+    if (flotilla.app.state.newTopicParams?._topicName === chat.name) return // the first message begins it
+    location.replace('#/')
+    flotilla.app.handleError(ended(), 'warn')
+    throw new Error(ended())
+  }
+
   /** @type {WeakSet<object>} */
   const watched = new WeakSet()
   /** @param {string} name @param {any[]} args */
@@ -108,6 +125,7 @@
     if (!watched.has(me)) watch(this, me)
     watched.add(me)
     if (Tinode.isNewGroupTopicName(name)) makeOnce(args[1])
+    if (chat?.isCommType()) stayOut(chat)
     // The app does not wait for the list of chats.
     if (chat?.isCommType() && !isWanted(chat) && listed !== this.getServerInfo()) {
       await me.getMeta(me.startMetaQuery().withOneSub(new Date(1), name).build())

@@ -6,8 +6,12 @@ const rightsOfBen = (dacs: object) => ({ what: 'acs', src: 'usrBen', dacs })
 
 /** A page that has logged in, with `grpA` open. The list of chats will have `rows`, and has not come yet. */
 async function pageWith(rows: object[], type = 'reload') {
+  const places: string[] = []
+  const history = { state: null, replaceState: (state: null) => (history.state = state) }
   const page = loggedInPage(['memberships.js'], {
     performance: { getEntriesByType: () => [{ type }] },
+    location: { replace: (place: string) => places.push(place) },
+    history,
   })
   const { tinode, flotilla } = page
   const [me, chat] = [tinode.getMeTopic(), tinode.getTopic('grpA')]
@@ -24,7 +28,12 @@ async function pageWith(rows: object[], type = 'reload') {
   const joined = () => page.sent.filter(({ sub }) => sub?.topic === 'grpA').length
   // As the app does.
   me.onContactUpdate = (what: string) => what === 'gone' && flotilla.app.handleTopicSelected(null)
-  return { ...page, me, chat, joined, shown: () => shown }
+  /** The browser has a state only for addresses that it has shown before. */
+  const arrive = (by: 'Back' | 'link') => {
+    const state = by === 'Back' ? history.state : null
+    page.window.dispatchEvent(Object.assign(new Event('popstate'), { state }))
+  }
+  return { ...page, me, chat, joined, shown: () => shown, arrive, places }
 }
 
 test('a chat that the user is no longer in is closed, and not joined again', async () => {
@@ -169,6 +178,7 @@ test('the form makes one group: a new connection, "Back" and a reload make no mo
   const places: string[] = []
   const { tinode, sent, answer } = loggedInPage(['memberships.js'], {
     performance: { getEntriesByType: () => [] },
+    history: { replaceState: () => {} },
     location: { replace: (place: string) => places.push(place) },
   })
   const form = { desc: { public: { fn: 'Crew' } } }
@@ -176,4 +186,19 @@ test('the form makes one group: a new connection, "Back" and a reload make no mo
   for (const filled of [form, form, undefined])
     await expect(tinode.getTopic('new1').subscribe({}, filled)).rejects.toThrow()
   expect([sent.length, places]).toEqual([1, ['#/', '#/']])
+})
+
+test.for([
+  ['Back', 'has left', { want: 'N', given: 'N' }, false],
+  ['Back', 'has blocked', { want: 'RW', given: 'JRW' }, false],
+  ['Back', 'is in', { want: 'JRW', given: 'JRW' }, true],
+  ['Back', 'has chosen, and not written to yet', { want: 'N', given: 'N' }, true],
+  ['link', 'has left', { want: 'N', given: 'N' }, true],
+] as const)('%s leads to a chat that the user %s', async ([by, what, rights, joins]) => {
+  const { flotilla, chat, arrive, joined, places } = await pageWith([{ topic: 'grpA' }])
+  flotilla.app.state = { newTopicParams: what.includes('chosen') ? { _topicName: 'grpA' } : null }
+  chat.setAccessMode(rights)
+  arrive(by)
+  await Promise.allSettled([chat.subscribe()])
+  expect([joined(), places]).toEqual(joins ? [1, []] : [0, ['#/']])
 })

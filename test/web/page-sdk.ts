@@ -50,11 +50,14 @@ export function loggedInPage(scripts: readonly string[], globals: object = {}, o
     tinode._connection.onMessage(JSON.stringify({ ctrl }))
   }
   flotilla.app = { tinode, handleError: (text: string) => said.push(text) }
-  const window = { flotilla, tinode: { Tinode: tinode.constructor }, addEventListener: () => {} }
+  const window = Object.assign(new EventTarget(), {
+    flotilla,
+    tinode: { Tinode: tinode.constructor },
+  })
   const page = { window, crypto, location: { hash: '#/grpA' }, setInterval: () => {}, ...globals }
   for (const script of scripts)
     runInNewContext(readFileSync(join(root, 'web', script), 'utf8'), page)
-  return { flotilla, tinode, sent, said, answer }
+  return { flotilla, tinode, sent, said, answer, window }
 }
 
 /** A method of the app as the page has it, after a build. It ends where the next one begins. `globals`: the constants that it reads. */
