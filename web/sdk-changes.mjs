@@ -136,6 +136,16 @@ const patienceChange = ['(new Date).getTime()-5e3', '(new Date).getTime()-3e4']
 /** After an hour without the internet the SDK waited half an hour more: now 42 s at most. `[of the SDK, ours]`. */
 const returnSoonChange = ['this.#i>=10?', 'this.#i>=4?']
 
+/**
+ * The SDK took the end of a connection that it had replaced for that of the new one. It forgot that one, and made a third. So it
+ * went on whenever a node closed a forgotten one: `[of the SDK, ours]`.
+ */
+const replacedChange = [
+  'Promise.resolve();this.#r.close(),',
+  'Promise.resolve();this.#r.onclose=this.#r.onmessage=null,' +
+    'this.#r.readyState&&this.onDisconnect?.(new h(w,503),503),this.#r.close(),',
+]
+
 /** The SDK visited each number of a deleted range. A restore leaves out millions, and the page stood still: `[of the SDK, ours]`. */
 const rangeChange = [
   'for(let s=e;s<t;s++)delete this._messageVersions[s];',
@@ -205,6 +215,7 @@ export const sdkChanges = [
   blockedChange,
   patienceChange,
   returnSoonChange,
+  replacedChange,
   rangeChange,
   markChange,
   onlineChange,

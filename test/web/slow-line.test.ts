@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { pageSdk } from './page-sdk.ts'
+import { pageClient, pageSdk } from './page-sdk.ts'
 
 interface Tinode {
   onConnect?: () => void
@@ -78,4 +78,29 @@ test('after an hour without a server the page still asks twice in a minute and a
   const before = begun
   await vi.advanceTimersByTimeAsync(90_000)
   expect(begun).toBeGreaterThanOrEqual(before + 2)
+})
+
+test.for([
+  ['opened', 0, 0],
+  ['closed', 2, 1],
+] as const)('a connection that is replaced while it is being %s ends no other', (row) => {
+  const [, readyState, losses] = row
+  const sockets: any[] = []
+  class Socket {
+    readyState = readyState
+    readonly OPEN = 1
+    constructor() {
+      sockets.push(this)
+    }
+    close() {}
+  }
+  const tinode = pageClient()
+  tinode.constructor.setNetworkProviders(Socket, class {})
+  const lost = (tinode.onDisconnect = vi.fn())
+  tinode.reconnect()
+  tinode.reconnect()
+  const [old, next] = sockets
+  next.readyState = 1
+  old.onclose?.()
+  expect([tinode.isConnected(), lost.mock.calls.length]).toEqual([true, losses])
 })
