@@ -72,24 +72,36 @@
   // that nobody has closed. The browser would find out after a quarter of an hour.
   /** How often the page looks whether something has come, ms. */
   const lookMs = 5_000
-  /** After so many looks in vain it asks the node for a sign of life, and after so many it gives the connection up. One that is not open yet cannot ask. */
+  /** After so many looks in vain it asks the node for a sign of life, and after so many it gives the connection up. */
   const [asksAfter, endsAfter] = [6, 15]
   /** If so much time lies between two looks, the device has slept, and the node has closed the connection long ago, ms. */
   const sleptMs = 90_000
+  /** After so many looks it gives up one that is not open yet. The line may just be slow, so later ones get longer. */
+  let opensAfter = asksAfter
 
-  /** Uploads and downloads that have not ended. @type {Set<XMLHttpRequest>} */
-  const transfers = new Set()
+  /** Uploads and downloads that have not ended, and when each has moved last. @type {Map<XMLHttpRequest, number>} */
+  const transfers = new Map()
+
+  /** It went the way of a connection that was given up. But it may be what has filled a slow line. @param {XMLHttpRequest} transfer */
+  const failWhenStill = (transfer) => {
+    const look = () => {
+      const moved = transfers.get(transfer)
+      if (moved === undefined) return clearInterval(timer)
+      if (Date.now() - moved < asksAfter * lookMs) return
+      // After an error `uploads.js` tries again; an abort alone would say that somebody has cancelled.
+      transfer.dispatchEvent(new ProgressEvent('error'))
+      transfer.abort()
+    }
+    const timer = setInterval(look, lookMs)
+    look()
+  }
 
   /** Over a line that is gone, the browser would wait a minute for the other side before it says so. @param {WebSocket} socket */
   const giveUp = (socket) => {
     socket.close()
     socket.dispatchEvent(new CloseEvent('close'))
     socket.onclose = null
-    // They went the same way. After an error `uploads.js` tries again; an abort alone would say that somebody has cancelled.
-    for (const transfer of transfers) {
-      transfer.dispatchEvent(new ProgressEvent('error'))
-      transfer.abort()
-    }
+    for (const transfer of transfers.keys()) failWhenStill(transfer)
   }
 
   /** @param {WebSocket} socket */
@@ -101,8 +113,10 @@
       if (socket.readyState > 1) return // it is being closed
       inVain++
       const isOpen = socket.readyState === 1
-      if (hasSlept || inVain === (isOpen ? endsAfter : asksAfter)) giveUp(socket)
-      else if (inVain === asksAfter) socket.send('1') // which every node answers at once
+      if (hasSlept || inVain === (isOpen ? endsAfter : opensAfter)) {
+        if (!isOpen) opensAfter = endsAfter
+        giveUp(socket)
+      } else if (isOpen && inVain === asksAfter) socket.send('1') // which every node answers at once
     }, lookMs)
     socket.addEventListener('message', () => (inVain = 0))
     socket.addEventListener('close', () => clearInterval(timer))
@@ -134,8 +148,12 @@
   /** @this {XMLHttpRequest} @param {[string, string | URL, ...any]} args */
   XMLHttpRequest.prototype.open = function (...args) {
     args[1] = leadTo(args[1]) ?? args[1]
-    transfers.add(this)
-    this.addEventListener('loadend', () => transfers.delete(this))
+    if (String(args[1]).includes('/v0/file/')) {
+      const move = () => transfers.set(this, Date.now())
+      move()
+      for (const way of [this, this.upload]) way.addEventListener('progress', move)
+      this.addEventListener('loadend', () => transfers.delete(this))
+    }
     return open.apply(this, /** @type {any} */ (args))
   }
 

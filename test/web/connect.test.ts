@@ -50,6 +50,7 @@ function page(
     }
   }
   class XMLHttpRequest extends EventTarget {
+    readonly upload = new EventTarget()
     open(_method: string, url: string | URL): void {
       went.push(String(url))
     }
@@ -124,7 +125,7 @@ function page(
     /** The node has answered. */
     answered: () => new Promise((go) => setImmediate(go)),
     connect: (host = 'a:1'): WebSocket => new window.WebSocket(`ws://${host}/v0/channels?apikey=k`),
-    fetch: (url: string): EventTarget => {
+    fetch: (url: string): EventTarget & { upload: EventTarget } => {
       const request = new XMLHttpRequest()
       request.open('GET', url)
       return request
@@ -248,6 +249,32 @@ test('an upload fails with the connection that is given up, so that it can go to
   expect(heard).toEqual([])
   look(1)
   expect(heard).toEqual(['error', 'abort'])
+})
+
+test.for(['upload', 'download'])('each %s that moves outlasts its connection', (kind) => {
+  const { connect, fetch, look } = page('http://a:1/', ['a:1', 'b:2'])
+  connect()
+  const request = fetch('/v0/file/u/')
+  let failures = 0
+  request.addEventListener('error', () => failures++)
+  for (let i = 0; i < 10; i++) {
+    look(5)
+    ;(kind === 'upload' ? request.upload : request).dispatchEvent(new Event('progress'))
+  }
+  expect(failures).toBe(0)
+  look(20)
+  expect(failures).toBe(1)
+})
+
+test('the line may be slow, so the next connection has longer to open', () => {
+  const { connect, look } = page('http://a:1/', ['a:1', 'b:2'])
+  Object.assign(connect(), { readyState: 0 })
+  look(6)
+  const next = Object.assign(connect(), { readyState: 0 })
+  look(14)
+  expect(next.readyState).toBe(0)
+  look(1)
+  expect(next.readyState).toBe(2)
 })
 
 test('a laptop that has slept connects again at once', () => {
