@@ -19,7 +19,7 @@
     delTopic: always,
     leave: (_topic, forGood) => forGood,
     login: (scheme) => scheme !== 'token',
-    setMeta: (topic) => topic !== 'fnd',
+    setMeta: (topic, what) => topic !== 'fnd' && !what?.react, // the page asks for reactions again
     subscribe: (topic) => Tinode.isNewGroupTopicName(topic),
   }
 

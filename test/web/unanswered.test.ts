@@ -47,6 +47,11 @@ test.for<[string, ...unknown[]]>([
   expect(await dialogsAfter((tinode) => tinode[method](...args), 'breaks')).toBe(0)
 })
 
+test('nor of a reaction: the page shows whether it is there', async () => {
+  const react = (tinode: any) => tinode.setMeta('grpA', { react: { seq: 1, val: '👍' } })
+  expect(await dialogsAfter(react, 'breaks')).toBe(0)
+})
+
 test('so it does if a form finds its node gone', async () => {
   const signUp = (tinode: any) => tinode.connect().then(() => tinode.createAccountBasic('ann'))
   expect(await dialogsAfter(signUp, 'breaks')).toBe(1)
