@@ -4,7 +4,7 @@
 ;(() => {
   'use strict'
   const { flotilla, flotillaPush, tinode: sdk } = /** @type {any} */ (window)
-  const { loginToken } = sdk.Tinode.prototype
+  const { loginToken, updateAccountBasic } = sdk.Tinode.prototype
 
   /** In the storage of the page: whose chats the browser keeps, and the app's login token. */
   const [userItem, tokenItem] = ['kept-for', 'auth-token']
@@ -49,6 +49,16 @@
     return answer
   }
 
+  /** A new password has got no answer since the last login. If it was stored, it has voided the token. */
+  let isPasswordInDoubt = false
+  /** @param {any[]} args */
+  sdk.Tinode.prototype.updateAccountBasic = function (...args) {
+    return updateAccountBasic.apply(this, args).catch((/** @type {{ code: number }} */ error) => {
+      isPasswordInDoubt ||= error.code >= 500
+      throw error
+    })
+  }
+
   /** Removes the chats of others from the page, and from the device. @param {any} app @param {string} id */
   const makeRoom = async (app, id) => {
     const { tinode, state } = app
@@ -70,6 +80,7 @@
   const loggedIn = async (app, enter) => {
     if (isOutdated()) return startAgain()
     localStorage.removeItem(whyItem)
+    isPasswordInDoubt = false
     const id = app.tinode.getCurrentUserID()
     if (id === user || id === app.state.myUserId) return enter()
     // A store that the browser refuses to delete stays closed, and the next login tries again.
@@ -105,7 +116,9 @@
   const tokenRefused = (app, token, reason) => {
     // Another tab may have a better token, as after a new password.
     if ((keptToken() ?? token) !== token) return startAgain()
-    const why = flotilla.say('You were logged out: {reason}.', { reason })
+    const why = isPasswordInDoubt
+      ? flotilla.say('Sign in with your new password.')
+      : flotilla.say('You were logged out: {reason}.', { reason })
     const lost = flotilla.say('Messages that were not sent yet have been dropped.')
     localStorage.setItem(whyItem, hasUnsent(app.tinode) ? `${why} ${lost}` : why)
     return app.handleLogout()

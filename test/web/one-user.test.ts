@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { root } from '../tidy-scan.ts'
+import { loggedInPage } from './page-sdk.ts'
 
 test('an upload asks whether to leave the page, but not after a logout in another tab', async () => {
   // As the window of Chromium, it calls listeners in the order in which they came.
@@ -24,4 +25,21 @@ test('an upload asks whether to leave the page, but not after a logout in anothe
   expect(mayLeave()).toBe(false)
   window.dispatchEvent(Object.assign(new Event('storage'), { key: 'auth-token', newValue: null }))
   expect(await left).toBe(true)
+})
+
+test.for([
+  [504, 'Sign in with your new password.'],
+  [403, 'You were logged out: wrong.'],
+  [200, 'You were logged out: wrong.'],
+] as const)('a token is refused after a new password has got %i', async ([code, why]) => {
+  const kept = new Map<string, string>()
+  const localStorage = {
+    getItem: (name: string) => kept.get(name) ?? null,
+    setItem: (name: string, value: string) => kept.set(name, value),
+  }
+  const { flotilla, tinode, answer } = loggedInPage(['one-user.js'], { localStorage }, { btoa })
+  answer.code = code
+  await Promise.allSettled([tinode.updateAccountBasic(null, 'ann', 'secret34')])
+  flotilla.tokenRefused({ tinode, handleLogout: () => {} }, 't', 'wrong')
+  expect(flotilla.whyLoggedOut()).toBe(why)
 })
