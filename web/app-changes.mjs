@@ -67,6 +67,13 @@ const endedCallChange = [
     '["finished","declined","missed","disconnected"].includes(e.head.webrtc)&&this.handleCallClose();',
 ]
 
+/** A closed chat does not hear of that edit. So no call rings for longer than the server lets it: `[of the app, ours]`. */
+const ringChange = [
+  'callAudioOnly:!!s.head.aonly})',
+  'callAudioOnly:!!s.head.aonly},()=>setTimeout(()=>{const{callState:t,callTopic:s,callSeq:i}=this.state;' +
+    '2==t&&s==e.topic&&i==e.seq&&this.handleCallClose()},1e3*this.tinode.getServerParam("callTimeout",30)))',
+]
+
 /** Without a connection the app failed to decline a call, and rang on: `[of the app, ours]`. */
 const hangUpChange = ['handleCallHangup(e,t){', 'handleCallHangup(e,t){if(!this.tinode.isConnected())return;']
 
@@ -288,7 +295,8 @@ export function changedScript(file, original, version) {
     for (const [old, by] of [...pushChanges, ...userChanges, ...returnChanges, retryChange, resetChange])
       text = replaced(text, old, by)
     for (const change of [...passwordChanges, ...rightsChanges]) text = replaced(text, ...change)
-    for (const change of [refusedCallChange, endedCallChange, hangUpChange]) text = replaced(text, ...change)
+    for (const change of [refusedCallChange, endedCallChange, ringChange, hangUpChange])
+      text = replaced(text, ...change)
     text = replaced(text, ...alertChange)
     text = replaced(text, ...elementChange)
     text = replaced(text, ...escapeChange)

@@ -35,3 +35,30 @@ test('with a connection the other side hears of it', () => {
   appMethod('handleCallHangup').call({ tinode }, 'usrBen', 7)
   expect(notes).toEqual([{ topic: 'usrBen', what: 'call', event: 'hang-up', seq: 7 }])
 })
+
+test.for([
+  ['still rings', {}, true],
+  ['was accepted', { callState: 3 }, false],
+  ['was followed by another', { callSeq: 9 }, false],
+] as const)('when its time to ring is over, a call that %s', ([, since, ends]) => {
+  let isClosed = false
+  const timers: [() => void, number][] = []
+  const app = {
+    state: { callState: 0 },
+    tinode: { getTopic: () => ({ latestMsgVersion: () => null }), getServerParam: () => 20 },
+    setState: (state: object, then?: () => void) => {
+      Object.assign(app.state, state)
+      then?.()
+    },
+    handleCallClose: () => (isClosed = true),
+  }
+  const hear = appMethod('handleDataMessage', {
+    Ni: 'started',
+    Ts: { Tinode: { isP2PTopicName: () => true } },
+    setTimeout: (end: () => void, ms: number) => timers.push([end, ms]),
+  })
+  hear.call(app, { topic: 'usrBen', from: 'usrBen', seq: 7, head: { webrtc: 'started' } })
+  app.setState(since)
+  for (const [end] of timers) end()
+  expect([timers.map(([, ms]) => ms), isClosed]).toEqual([[20_000], ends])
+})
