@@ -155,6 +155,7 @@ function collectPage(version) {
     'push.js',
     'reacted.js',
     'reactions.js',
+    'repeats.js',
     'search.js',
     'shapes.js',
     'sign-in.js',
