@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
 import type { NodesReport } from '../../src/admin/facts.ts'
@@ -42,6 +42,16 @@ test('whose new secret was overtaken by that of somebody else hears so', async (
     await node.close()
     vi.restoreAllMocks()
   }
+})
+
+test('while a change waits for a node, the status says what helps one that was shut out before', async () => {
+  vi.spyOn(process.stderr, 'write').mockImplementation(() => true)
+  const report = { version: 4, missing: ['n3'], acceptsOlder: true, loginsUntilMs: null }
+  vi.spyOn(AdminClient.prototype, 'secret').mockResolvedValue(report)
+  onTestFinished(() => void vi.restoreAllMocks())
+  await expect(program(['secret', 'status', '--admin', 'n1:1']).parseAsync()).rejects.toThrow(
+    /Start n3, .*shut out before.*copy secrets\.json/,
+  )
 })
 
 describe('the first node of the file was shut out', () => {

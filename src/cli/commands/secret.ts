@@ -153,7 +153,7 @@ function refuseUnfinished({ missing, acceptsOlder }: SecretReport): void {
   }
   throw new CommandFailed(
     'unhealthy',
-    `${names} did not take the new secret. Start ${names}, and the change ends by itself; or shut out who lacks it: flotilla secret end`,
+    `${names} did not take the new secret. Start ${names}, and the change ends by itself; or shut out who lacks it: flotilla secret end. For a node that was shut out before, a start is not enough: ${copySecrets}`,
   )
 }
 
