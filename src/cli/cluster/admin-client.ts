@@ -27,9 +27,9 @@ import { CommandFailed } from '../exit-codes.ts'
 import { sentChanges } from './sent-changes.ts'
 
 /**
- * Returns the admin tokens that can be had, the most likely first. `realm`: the name of the cluster, as the node gave it.
+ * Returns the admin tokens that `address` may get, the most likely first. `realm`: the name of the cluster, as the node gave it.
  */
-export type Credentials = (realm: string) => readonly string[]
+export type Credentials = (realm: string, address: string) => readonly string[]
 
 /** A node answered, but did not do it. The message has the cure. */
 export class AdminRefused extends Error {
@@ -302,7 +302,7 @@ export class AdminClient {
     const tried = new Set([undefined, sent])
     const end = performance.now() + newSecretMs
     for (;;) {
-      for (const adminToken of [this.#adminToken, ...this.#credentials(realm)]) {
+      for (const adminToken of [this.#adminToken, ...this.#credentials(realm, this.address)]) {
         if (tried.has(adminToken)) continue
         tried.add(adminToken)
         reply = await this.#send({ ...call, adminToken }, isChange)

@@ -8,6 +8,7 @@ import type { SecretSource } from '../../config/config.ts'
 import { withCure } from '../../config/machine-cure.ts'
 import { currentSecrets } from '../../config/secret-versions.ts'
 import { accessKeys, readSecret } from '../../config/secrets.ts'
+import { readKnownMembers } from '../../placement/known-members.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import {
   AdminClient,
@@ -85,12 +86,32 @@ export function findCluster(where: Whereabouts): KnownNode[] {
   const { cluster, nodes } = loadCluster(file, noOverrides)
   const all = [...nodes, ...joinedBeside(nodes, cluster.name)]
   const folders = all.map(({ data }) => data)
-  const credentials = credentialsOf(where, cluster.secret, folders)
+  const credentials = credentialsOf(where, cluster.secret, (address) => {
+    const there = all.filter(({ admin }) => admin === address)
+    const isLeft = there.length > 0 && there.every((it) => isRemoved(it, nodes, folders))
+    return isLeft ? [] : folders
+  })
   return all.map(({ name, admin, zone }) => ({
     name,
     zone,
     admin: new AdminClient(admin, undefined, credentials),
   }))
+}
+
+/**
+ * True if a data folder here knows that this founder was removed, and no member has taken its address. It stays in the file for
+ * ever, and whoever has its machine now must not get the token of a new secret.
+ */
+function isRemoved(
+  node: NodeSeed,
+  founders: readonly NodeSeed[],
+  folders: readonly string[],
+): boolean {
+  const index = founders.indexOf(node) + 1
+  if (index === 0) return false
+  const lists = folders.map(readKnownMembers).filter((it) => it !== null)
+  const isReplaced = lists.flat().some((it) => it.index !== index && it.peer === node.peer)
+  return !isReplaced && lists.some((members) => members.every((it) => it.index !== index))
 }
 
 /**
@@ -141,20 +162,23 @@ function refuseHidden(file: string): void {
 
 /**
  * Reads the secret only when a node asks for the token. So nobody needs the right to read it just
- * to see facts. `folders`: data folders of nodes. Those on this machine know whether it was changed.
+ * to see facts. `foldersFor`: the data folders whose secrets count for an address. Those on this machine know whether it was changed.
  */
 function credentialsOf(
   where: Whereabouts,
   known: SecretSource | undefined,
-  folders: readonly string[] = [],
+  foldersFor: (address: string) => readonly string[] = () => [],
 ): Credentials {
   const given = (where['admin-token'] ?? process.env['FLOTILLA_ADMIN_TOKEN'])?.trim()
   const path = where['secret-file']
   const secret: SecretSource | undefined = path === undefined ? known : { kind: 'file', path }
-  return (clusterName) => {
+  return (clusterName, address) => {
     if (given !== undefined && given !== '' && path === undefined) return [given]
     if (secret === undefined) return []
-    const secrets = currentSecrets(readSecret(secret), path === undefined ? folders : [])
+    const secrets = currentSecrets(
+      readSecret(secret),
+      path === undefined ? foldersFor(address) : [],
+    )
     return secrets.map((it) => accessKeys(it, clusterName).adminToken)
   }
 }
