@@ -1,3 +1,5 @@
+import type { AdminCall } from '../../src/admin/admin-call.ts'
+import type { SeenMessage } from '../../src/admin/seen-message.ts'
 import { authorsIn } from '../../src/backup/erase.ts'
 import { fileIn, nameOf, rowsIn, topicRowOf } from '../../src/backup/row-facts.ts'
 import type { AccountFacts } from '../../src/chat/admin-views.ts'
@@ -56,19 +58,37 @@ export class DrawnErasures implements Story {
   #erasure: Promise<void> | undefined
   #isErased = false
   readonly #takenDown = new Set<FileId>()
+  /** By group: messages from this number on are out of the command's reach. */
+  readonly #lateFrom = new Map<string, number>()
+  /** Groups that the command has told of the erasure. */
+  readonly #told = new Set<string>()
   #count = 0
 
   constructor(world: World, dice: Dice, terminal: Terminal) {
     this.#world = world
     this.#dice = dice
     this.#terminal = terminal
-    terminal.lostPercent = 20 // an erasure has many requests, and ends if all nodes lose one
-    terminal.beforeAnswer = async ({ path }, { body }) => {
-      if (path === `/v1/users/${this.#cast.name}`) this.#meant ??= (body as AccountFacts).uid
+    terminal.beforeAnswer = async (call, { code, body }) => {
+      if (code === 200) this.#overhear(call, body as AccountFacts)
       if (!dice.chance(40)) return
       dice.pick(this.#living())[1]()
       await terminal.pause(1)
     }
+  }
+
+  /** The command misses a group of which the account has not heard, and one that the user joins anew after it was told and read. */
+  #overhear({ method, path }: AdminCall, account: AccountFacts): void {
+    const { name, groups } = this.#cast
+    if (path === `/v1/users/${name}`) this.#meant ??= account.uid
+    if (method === 'GET' && path === `/v1/users/${this.#meant}`) {
+      const listed = account.isListWhole ? [...account.topics, ...account.leftTopics] : groups
+      for (const group of groups) this.#lateFrom.set(group, listed.includes(group) ? Infinity : 1)
+      this.#told.clear()
+    }
+    const [, group = '', since] =
+      /topics\/(grp.+)\/(?:traces|messages\?since=(\d+))/.exec(path) ?? []
+    if (since === undefined) this.#told.add(group)
+    else if (this.#told.has(group)) this.#lateFrom.set(group, Number(since))
   }
 
   get entities(): string[] {
@@ -149,6 +169,12 @@ export class DrawnErasures implements Story {
     this.#isErased = true
   }
 
+  /** As the command tells an operator whose links were held up. */
+  async #repeat(): Promise<void> {
+    this.#terminal.lostPercent = 0
+    await this.#terminal.run(`users erase ${this.#meant} --yes`, 'root')
+  }
+
   /** → why it has failed. */
   async #give(line: string): Promise<string | null> {
     try {
@@ -183,6 +209,7 @@ export class DrawnErasures implements Story {
     this.#apps.push(new Writer(world, 1 + this.#dice.below(3), ben, `ben${this.#count++}`))
     for (const app of this.#apps) for (const it of [groups[0]!, chat]) app.send(it, { kind: 'sub' })
     await pass(world, 100)
+    terminal.lostPercent = 20 // an erasure has many requests, and ends if all nodes lose one
     this.#newcomers = []
     this.#erasure = this.#meant = undefined
     this.#isErased = false
@@ -195,6 +222,9 @@ export class DrawnErasures implements Story {
     for (let ms = 0; !this.#isErased && ms < 100_000; ms += 500) await pass(world, 500)
     if (!this.#isErased) return ['the erasure does not end']
     await pass(world, 300)
+    const isLate = ({ topic, seq }: SeenMessage) => seq >= (this.#lateFrom.get(topic) ?? Infinity)
+    const left = (await this.#messages()).filter(({ from }) => from === this.#meant)
+    if (left.length > 0 && left.every(isLate)) await whenDone(world, this.#repeat())
     const found = [...(await this.#wrongAccounts()), ...(await this.#wrongMessages())]
     found.push(...(await this.#wrongRows()))
     await this.prepare()
@@ -213,16 +243,22 @@ export class DrawnErasures implements Story {
     return holder === this.#meant ? [...found, 'the name is not free'] : found
   }
 
-  async #wrongMessages(): Promise<string[]> {
-    const found: string[] = []
-    const contents: string[] = []
+  async #messages(): Promise<SeenMessage[]> {
+    const all: SeenMessage[] = []
     for (const topic of [...this.#cast.groups, this.#cast.chat]) {
       const read = this.#terminal.people[0]!.messages(topic, { since: 1 }, 'root')
       const page = await whenDone(this.#world, read)
-      for (const { seq, from, content } of page.ok ? page.value.messages : []) {
-        if (from === this.#meant) found.push(`message ${seq} of ${topic} stays`)
-        contents.push(JSON.stringify(content))
-      }
+      if (page.ok) all.push(...page.value.messages)
+    }
+    return all
+  }
+
+  async #wrongMessages(): Promise<string[]> {
+    const found: string[] = []
+    const contents: string[] = []
+    for (const { topic, seq, from, content } of await this.#messages()) {
+      if (from === this.#meant) found.push(`message ${seq} of ${topic} stays`)
+      contents.push(JSON.stringify(content))
     }
     for (const { uid, written } of this.#apps)
       if (this.#newcomers.includes(uid) && uid !== this.#meant)

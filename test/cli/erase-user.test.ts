@@ -343,3 +343,14 @@ test.for(['POST users', 'GET topics'])(
     await expect(erase()).rejects.toThrow(`nobody answers\nRepeat this command with ${ben}`)
   },
 )
+
+test('the command ends although others write in a group between any two of its requests', async () => {
+  let left = 100
+  carriedOut = (request) => {
+    if (request === 'GET topics' && left-- > 0) w.run(anna, team, pub('x'))
+  }
+  w.run(ben, team, { kind: 'sub' })
+  await erase()
+  expect(left).toBeGreaterThan(0)
+  expect(authorsIn(team)).not.toContain(ben)
+})

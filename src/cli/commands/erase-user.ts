@@ -3,7 +3,7 @@ import type { CommandModule } from 'yargs'
 import type { AdminRefusal } from '../../admin/admin-refusals.ts'
 import type { Changed } from '../../admin/people.ts'
 import type { NodeStatus } from '../../admin/facts.ts'
-import type { AccountFacts, TopicFacts } from '../../chat/admin-views.ts'
+import type { AccountFacts } from '../../chat/admin-views.ts'
 import type { FileId } from '../../ids/file-id.ts'
 import { sysTopic } from '../../ids/topic-name.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
@@ -14,7 +14,7 @@ import { printJson, ProgressLine, say } from '../output.ts'
 import { unreadableFilesText, uploadedBy } from './file.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 import { removeWritten } from './remove-written.ts'
-import { allGroups, TopicsUnreadable, visitWrittenIn } from './written-in.ts'
+import { allGroups, topicIfAny, TopicsUnreadable, visitWrittenIn } from './written-in.ts'
 import type { ReadingPlace } from './written-in.ts'
 
 type EraseArguments = Whereabouts & {
@@ -88,6 +88,9 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       )
     }
     say(
+      `If a link between nodes was down or held up just now, their last messages may be left. Then repeat this command with ${uid} when all links work`,
+    )
+    say(
       'Other places with backups: run flotilla backup erase PLACE for each, also for those of a cluster from which this one was restored',
     )
     say(
@@ -149,17 +152,9 @@ async function forget(uid: string, where: Whereabouts): Promise<boolean> {
  * A restore leaves a user out only once the account is erased. So a group that has come back while the topics were read has their
  * messages again. Each restore leaves numbers out, and a topic that cannot be read may have come back, too.
  */
-function mayBeRestored(topic: string, where: Whereabouts): Promise<boolean> {
-  return askPeople(where, (it) =>
-    it.people<TopicFacts>('GET', ['topics', topic]).then(
-      ({ gaps }) => gaps !== undefined,
-      (error: unknown) => {
-        const code = error instanceof AdminRefused ? error.code : undefined
-        if (code !== 'internal' && code !== 'no-such-topic') throw error
-        return code === 'internal'
-      },
-    ),
-  )
+async function mayBeRestored(topic: string, where: Whereabouts): Promise<boolean> {
+  const facts = await topicIfAny(topic, where)
+  return facts === null || facts?.gaps !== undefined
 }
 
 /**

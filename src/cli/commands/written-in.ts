@@ -1,10 +1,14 @@
 import type { FoundPage, MessagesPage } from '../../admin/people.ts'
-import type { AccountFacts, FoundGroup } from '../../chat/admin-views.ts'
+import type { AccountFacts, FoundGroup, TopicFacts } from '../../chat/admin-views.ts'
 import { sysTopic } from '../../ids/topic-name.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
+import { AdminRefused } from '../cluster/admin-client.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { askPeople, lookAt } from './people-call.ts'
+
+/** After so many pages a reading asks where the topic ends now, and stops there. People may write between any two of its requests. */
+const pagesWithoutEnd = 8
 
 /** `done`: what the command has done all the same. */
 export class TopicsUnreadable extends CommandFailed {
@@ -26,14 +30,29 @@ export async function* writtenBy(
   where: Whereabouts,
   place: ReadingPlace = { since: 1 },
 ): AsyncGenerator<MessagesPage['messages']> {
-  for (;;) {
+  for (let pages = 1, last = Infinity; place.since <= last; pages++) {
     const query: Record<string, string> = { since: String(place.since), from: uid }
     const page: MessagesPage | null = await lookAt(where, ['topics', topic, 'messages'], query)
     if (page === null) throw new TopicsUnreadable([topic])
     yield page.messages
     if (page.next === null) return
     place.since = page.next
+    if (pages === pagesWithoutEnd) last = (await topicIfAny(topic, where))?.seq ?? Infinity
   }
+}
+
+/** Null: it cannot be read. Undefined: there is none. */
+export function topicIfAny(
+  topic: string,
+  where: Whereabouts,
+): Promise<TopicFacts | null | undefined> {
+  return askPeople(where, (it) =>
+    it.people<TopicFacts>('GET', ['topics', topic]).catch((error: unknown) => {
+      const code = error instanceof AdminRefused ? error.code : undefined
+      if (code !== 'internal' && code !== 'no-such-topic') throw error
+      return code === 'internal' ? null : undefined
+    }),
+  )
 }
 
 /** Calls `visit` for each topic in which the user may have written. Returns those that cannot be read: they hold up no others. */
