@@ -36,7 +36,7 @@ export interface Manifest {
    * for an upload that never ended.
    */
   readonly isTakenDown?: true
-  /** When it was registered, or when the last message or description that named it went, ms. Later, while a restore holds it. */
+  /** When it was registered or committed, or when the last message or description that named it went, ms. Later, while a restore holds it. */
   readonly since: number
 }
 
@@ -75,7 +75,7 @@ export class FileManifest implements Entity {
         return respond('ok')
       }
       case 'file-commit':
-        return this.#commit(ask.file)
+        return this.#commit(ask.file, env.now)
       case 'file-find':
         return respond(manifest === null ? null : this.#found(manifest))
       case 'file-give-up':
@@ -120,11 +120,12 @@ export class FileManifest implements Entity {
     return { file, shown: isFilePublic(manifest), ...(isDeleted === true ? { isDeleted } : {}) }
   }
 
-  #commit(file: FileFacts): EntityResult {
+  /** The grace time begins now: the uploader is told so, and storing may have taken minutes. */
+  #commit(file: FileFacts, now: number): EntityResult {
     const manifest = this.#manifest
     if (manifest === null) return respond('gone')
     if (manifest.file !== undefined) return respond('ok')
-    this.#set({ ...manifest, file })
+    this.#set({ ...manifest, file, since: Math.max(manifest.since, now) })
     return respond('ok', usage(manifest.uid, 1, file.size))
   }
 

@@ -53,6 +53,15 @@ describe('a manifest', () => {
     expect(world.ask(file(1), { kind: 'file-find' })).not.toBe(null)
   })
 
+  test('has its whole grace time, however long it took to store the bytes', () => {
+    const world = people()
+    world.ask(file(1), { kind: 'file-begin', uid: anna })
+    world.now += 60_000
+    world.ask(file(1), { kind: 'file-commit', file: facts })
+    world.now += graceMs
+    expect(world.ask(file(1), { kind: 'file-sweep', graceMs })).toBe(false)
+  })
+
   test('goes after the grace time, and gives back what it used', () => {
     const world = people()
     upload(world, file(1))

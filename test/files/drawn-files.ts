@@ -68,7 +68,7 @@ export class DrawnFiles implements Story {
     this.#uids = uids
     this.#everybody = [...uids]
     this.#nodes = new FileNodes(world, limits)
-    this.#ledger = new Ledger(world)
+    this.#ledger = new Ledger(world, graceMs)
     world.time.now = () => world.time.monotonic() + this.#aheadMs
   }
 
@@ -305,6 +305,8 @@ export class DrawnFiles implements Story {
       const wrongs = await whenDone(world, this.#wrongsOf(upload))
       found.push(...wrongs.map((it) => `${upload.file} ${it}`))
     }
+    // The guard may have put off the sweep until now, and other keepers follow a round later.
+    if (isOver && this.#leftOvers().length > 0) await pass(world, 3_000)
     if (isOver) found.push(...this.#leftOvers())
     if (isOver) this.#uploads = this.#uploads.filter(({ file }) => !ledger.ended.has(file))
     await this.prepare()

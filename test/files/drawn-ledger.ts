@@ -1,5 +1,5 @@
 import { keyText, rowsIn } from '../../src/backup/row-facts.ts'
-import { decodeManifest } from '../../src/chat/file-manifest.ts'
+import { decodeManifest, isFileDue } from '../../src/chat/file-manifest.ts'
 import type { Manifest } from '../../src/chat/file-manifest.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { fileIdFromBytes, fileUrl } from '../../src/ids/file-id.ts'
@@ -17,6 +17,8 @@ export interface Use {
   readonly by: 'message' | 'shown' | 'listed'
   /** Set when it commits: the file was there for this user then. */
   isOwed?: boolean
+  /** When it committed, ms, and whether the grace time of the file was over then. */
+  committed?: { readonly at: number; readonly isLate: boolean }
 }
 
 const namingTables: number[] = [tables.messages, tables.scheduled, tables.self]
@@ -29,8 +31,12 @@ export class Ledger {
   readonly wrongs: string[] = []
   readonly #uses: Use[] = []
   readonly #rows = new Map<string, readonly Use[]>()
+  readonly #world: World
+  readonly #graceMs: number
 
-  constructor(world: World) {
+  constructor(world: World, graceMs: number) {
+    this.#world = world
+    this.#graceMs = graceMs
     for (const { witnesses } of world.groups)
       witnesses.push((entries) => {
         for (const row of entries.flatMap(({ data }) => rowsIn(data))) this.#note(row)
@@ -59,8 +65,28 @@ export class Ledger {
     const uses = found.map(([, n]) => this.#uses[Number(n)]!)
     this.#rows.set(keyText(key), uses)
     for (const use of uses) {
-      const { file, uid, isDeleted } = this.manifests.get(use.file) ?? {}
+      const manifest = this.manifests.get(use.file)
+      const { file, uid, isDeleted } = manifest ?? {}
       use.isOwed ??= file !== undefined && (uid === use.uid || isDeleted !== true)
+      const at = this.#world.time.now()
+      const isLate = manifest !== undefined && isFileDue(manifest, at + this.#skewMs, this.#graceMs)
+      use.committed ??= { at, isLate }
+    }
+  }
+
+  get #skewMs(): number {
+    const times = this.#world.nodes.map(({ clock }) => clock.now())
+    return Math.max(...times) - Math.min(...times)
+  }
+
+  /** The two limits in docs/operating/files.md: the sweep overtakes a late name, and a deletion seems older than a forward. */
+  #excuse(file: FileId, manifest: Manifest | null): void {
+    const isHidden = manifest?.isDeleted === true && this.manifests.get(file)?.isDeleted !== true
+    for (const use of this.everUsesOf(file)) {
+      const { at, isLate } = use.committed!
+      const isClose = this.#world.time.now() - at < this.#skewMs
+      if (manifest === null ? isLate : isHidden && isClose && use.uid !== manifest.uid)
+        use.isOwed = false
     }
   }
 
@@ -68,6 +94,7 @@ export class Ledger {
     const isWhole = manifest?.file !== undefined
     if (isWhole && this.ended.has(file)) this.wrongs.push(`${file} has come back`)
     if (!isWhole && this.manifests.get(file)?.file !== undefined) this.ended.add(file)
+    this.#excuse(file, manifest)
     if (manifest === null) this.manifests.delete(file)
     else this.manifests.set(file, manifest)
   }
