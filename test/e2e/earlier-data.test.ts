@@ -47,6 +47,7 @@ const versions = [
   '0.3.29',
   '0.3.30',
   '0.3.31',
+  '0.3.32',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
