@@ -1,6 +1,7 @@
 // @ts-check
 // Only people join chats. To the server, opening a chat and joining it are the same request, and the app opens its chat again at
-// each connection: it joined groups that the user had left meanwhile, or had been removed from.
+// each connection: it joined groups that the user had left meanwhile, or had been removed from, and lifted blocks. So a `{sub}` only
+// attaches, unless the user has asked for that chat and has not blocked it.
 ;(() => {
   'use strict'
   const { flotilla, tinode: sdk } = /** @type {any} */ (window)
@@ -8,9 +9,13 @@
   const { delTopic, leave, subscribe } = Tinode.prototype
   const { openChat, say } = flotilla
 
+  /** The chat that a new address asks for. A notice asks for none: it may be older than a block. */
+  const askedFor = () => (/[?&]notice=/.test(location.hash) ? undefined : openChat())
   const [visit] = /** @type {any[]} */ (performance.getEntriesByType('navigation'))
-  /** The chat to which a link has led, until the list of chats has come. To load the page again is no link. */
-  let linked = visit?.type === 'navigate' ? openChat() : undefined
+  /** The chat to which a link has led, until it is attached. To load the page again is no link. */
+  let linked = visit?.type === 'navigate' ? askedFor() : undefined
+  /** Chats to which a link or a click has led, until they are attached or gone. */
+  const asked = new Set([linked])
   /** The connection over which the list of chats has come last, by the server's greeting. @type {unknown} */
   let listed
 
@@ -66,6 +71,7 @@
       const chat = tinode.cacheGetTopic(pres.src)
       const wasBanned = chat && pres.what === 'acs' && !chat._new && !chat.acs.isJoiner('given')
       const isTaken = chat && pres.what === 'gone' && openChat() === chat.name && !givenUp.has(chat)
+      if (pres.what === 'gone') asked.delete(pres.src)
       _routePres.call(me, pres)
       if (isTaken) flotilla.app.handleError(ended(), 'warn') // the app has closed it
       if (wasBanned && chat.acs.isJoiner()) resume(chat)
@@ -80,10 +86,10 @@
         // It is being joined, or has been since the list was made.
         if (chat && (chat.isSubscribed() || (isWanted(chat) && openChat() === chat.name))) continue
         if (chat) close(chat)
+        if (chat) asked.delete(chat.name)
         valid.push(row)
       }
       listed = tinode.getServerInfo()
-      linked = undefined
       _processMetaSubs.call(me, valid)
     }
   }
@@ -100,38 +106,50 @@
     throw new Error('nobody has asked for another group')
   }
 
-  /** "Back" or "Forward" has led to this address. The page marks each that it shows, and a link makes one without a mark. */
-  let isRevisit = false
-  const mark = () => history.replaceState('shown', '')
-  mark()
+  // The page marks each address that it shows. A link or a click makes one without a mark, "Back" and "Forward" do not.
+  let shown = openChat()
+  history.replaceState('shown', '')
   window.addEventListener('popstate', ({ state }) => {
-    isRevisit = state !== null
-    mark()
+    if (state === null && openChat() !== shown) asked.add(askedFor())
+    if (listed || openChat()) shown = openChat() // the app clears the address while it starts
+    history.replaceState('shown', '')
   })
-  /** "Back" joined a group that was just left, and lifted a block. @param {any} chat */
-  const stayOut = (chat) => {
-    if (!isRevisit || openChat() !== chat.name || chat.acs.isJoiner('want')) return
-    if (flotilla.app.state.newTopicParams?._topicName === chat.name) return // the first message begins it
+
+  /** @param {any} chat */
+  const isBlocked = (chat) => !chat._new && !chat.acs.isJoiner('want')
+  /** The server has refused a chat that the user has left or blocked. @param {any} chat @param {Error} error */
+  const stayOut = (chat, error) => {
+    error.message = isBlocked(chat) ? say('You have blocked this chat.') : ended()
+    if (openChat() !== chat.name) return
     location.replace('#/')
-    flotilla.app.handleError(ended(), 'warn')
-    throw new Error(ended())
+    flotilla.app.handleError(error.message, 'warn')
   }
 
   /** @type {WeakSet<object>} */
   const watched = new WeakSet()
-  /** @param {string} name @param {any[]} args */
-  Tinode.prototype.subscribe = async function (name, ...args) {
+  /** @param {string} name @param {object} [get] @param {object} [set] */
+  Tinode.prototype.subscribe = async function (name, get, set) {
     const [me, chat] = [this.getMeTopic(), this.cacheGetTopic(name)]
     if (!watched.has(me)) watch(this, me)
     watched.add(me)
-    if (Tinode.isNewGroupTopicName(name)) makeOnce(args[1])
-    if (chat?.isCommType()) stayOut(chat)
+    const isNewGroup = Tinode.isNewGroupTopicName(name)
+    if (isNewGroup) makeOnce(set)
+    if (isNewGroup || !chat?.isCommType()) return subscribe.call(this, name, get, set)
     // The app does not wait for the list of chats.
-    if (chat?.isCommType() && !isWanted(chat) && listed !== this.getServerInfo()) {
+    if (listed !== this.getServerInfo()) {
       await me.getMeta(me.startMetaQuery().withOneSub(new Date(1), name).build())
       if (this.cacheGetTopic(name) !== chat) throw new Error(ended())
       if (!me.isSubscribed()) throw notYet()
     }
-    return subscribe.call(this, name, ...args)
+    const attachOnly = !asked.has(name) || isBlocked(chat)
+    try {
+      const answer = await subscribe.call(this, name, get, attachOnly ? { attachOnly } : set)
+      asked.delete(name)
+      if (name === linked) linked = undefined
+      return answer
+    } catch (/** @type {any} */ error) {
+      if (attachOnly && error.code === 403 && !chat.acs.isJoiner('want')) stayOut(chat, error)
+      throw error
+    }
   }
 })()

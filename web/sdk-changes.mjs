@@ -174,6 +174,9 @@ const deletionChanges = [
  */
 const blockedChange = ['!i.isCommType()||t&&', '!i.isCommType()||i._new&&!i.acs.isJoiner()||t&&']
 
+/** So that `memberships.js` can attach a chat without joining it: `[of the SDK, ours]`. */
+const attachChange = ['s.tags&&(i.sub.set.tags=', 's.attachOnly&&(i.extra={attachOnly:!0}),s.tags&&(i.sub.set.tags=']
+
 /** The SDK counted members who come, and none who go. Who had left stayed in the list, as if banned: `[of the SDK, ours]`. */
 const memberChanges = [
   ['.then(t=>(delete this._users[e],', '.then(t=>(this._users[e]&&this.subcnt--,delete this._users[e],'],
@@ -213,6 +216,7 @@ export const sdkChanges = [
   mergeChange,
   goneChange,
   blockedChange,
+  attachChange,
   patienceChange,
   returnSoonChange,
   replacedChange,

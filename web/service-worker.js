@@ -81,7 +81,8 @@ worker.addEventListener('notificationclick', (/** @type {any} */ event) => {
  */
 async function openChat(topic) {
   const { scope } = worker.registration
-  const address = new URL(`#/${topic}`, scope).href
+  // With this mark `memberships.js` joins no chat.
+  const address = new URL(`#/${topic}?notice=1`, scope).href
   const windows = await worker.clients.matchAll({ type: 'window' })
   const open = windows.find((/** @type {any} */ { url }) => url.startsWith(scope))
   if (open === undefined) return worker.clients.openWindow(address)

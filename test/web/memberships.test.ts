@@ -8,9 +8,10 @@ const rightsOfBen = (dacs: object) => ({ what: 'acs', src: 'usrBen', dacs })
 async function pageWith(rows: object[], type = 'reload') {
   const places: string[] = []
   const history = { state: null, replaceState: (state: null) => (history.state = state) }
+  const location = { hash: '#/grpA', replace: (place: string) => places.push(place) }
   const page = loggedInPage(['memberships.js'], {
     performance: { getEntriesByType: () => [{ type }] },
-    location: { replace: (place: string) => places.push(place) },
+    location,
     history,
   })
   const { tinode, flotilla } = page
@@ -29,9 +30,14 @@ async function pageWith(rows: object[], type = 'reload') {
   // As the app does.
   me.onContactUpdate = (what: string) => what === 'gone' && flotilla.app.handleTopicSelected(null)
   /** The browser has a state only for addresses that it has shown before. */
-  const arrive = (by: 'Back' | 'link') => {
+  const arrive = (by: 'Back' | 'link' | 'notice' | 'start') => {
+    if (by !== 'start') me._processMetaSubs([])
+    location.hash = by === 'notice' ? '#/grpA?notice=1' : '#/grpA'
     const state = by === 'Back' ? history.state : null
-    page.window.dispatchEvent(Object.assign(new Event('popstate'), { state }))
+    for (const name of [undefined, 'grpA']) {
+      flotilla.open = name
+      page.window.dispatchEvent(Object.assign(new Event('popstate'), { state }))
+    }
   }
   return { ...page, me, chat, joined, shown: () => shown, arrive, places }
 }
@@ -61,9 +67,12 @@ test.for([
   ['that the device does not know', 'reload', true],
   ['that the device still has', 'navigate', false],
 ] as const)('a link joins a former group %s', async ([, type, isNew]) => {
-  const { me, chat, joined, shown } = await pageWith(removed, type)
+  const { me, chat, joined, shown, arrive, sent } = await pageWith(removed, type)
   chat._new = isNew
+  if (isNew) arrive('link')
+  else chat.setAccessMode({ want: 'JRW', given: 'JRW' })
   await chat.subscribe()
+  expect(sent.at(-1).extra).toBeUndefined()
   me._processMetaSubs(removed) // it is older than that
   expect([joined(), shown(), me.getContact('grpA') === chat]).toEqual([1, 'grpA', true])
 })
@@ -188,17 +197,61 @@ test('the form makes one group: a new connection, "Back" and a reload make no mo
   expect([sent.length, places]).toEqual([1, ['#/', '#/']])
 })
 
+const rightsOf = {
+  'has left': { want: 'N', given: 'N' },
+  'has blocked': { want: 'RW', given: 'JRW' },
+  'is in': { want: 'JRW', given: 'JRW' },
+  'is banned from': { want: 'JRW', given: 'N' },
+}
+
 test.for([
-  ['Back', 'has left', { want: 'N', given: 'N' }, false],
-  ['Back', 'has blocked', { want: 'RW', given: 'JRW' }, false],
-  ['Back', 'is in', { want: 'JRW', given: 'JRW' }, true],
-  ['Back', 'has chosen, and not written to yet', { want: 'N', given: 'N' }, true],
-  ['link', 'has left', { want: 'N', given: 'N' }, true],
-] as const)('%s leads to a chat that the user %s', async ([by, what, rights, joins]) => {
-  const { flotilla, chat, arrive, joined, places } = await pageWith([{ topic: 'grpA' }])
-  flotilla.app.state = { newTopicParams: what.includes('chosen') ? { _topicName: 'grpA' } : null }
-  chat.setAccessMode(rights)
-  arrive(by)
-  await Promise.allSettled([chat.subscribe()])
-  expect([joined(), places]).toEqual(joins ? [1, []] : [0, ['#/']])
+  [['Back'], 'has left', 'attaches'],
+  [['Back'], 'has blocked', 'attaches'],
+  [['Back'], 'is in', 'attaches'],
+  [[], 'is in', 'attaches'], // a reload, or a message that waits: the block may be on its way
+  [[], 'has left', 'attaches'],
+  [['start'], 'has left', 'attaches'], // the app clears the address until it has logged in
+  [['notice'], 'has left', 'attaches'], // and may have blocked before
+  [['link'], 'has blocked', 'attaches'],
+  [['link'], 'is in', 'joins'], // it accepts an invitation
+  [['link'], 'has left', 'joins'],
+  [['link', 'Back'], 'has left', 'joins'], // chosen, and not written to yet
+] as const)('after %j, a chat that the user %s: the page %s', async ([ways, what, does]) => {
+  const { chat, arrive, sent } = await pageWith([])
+  chat._new = what === 'has left'
+  chat.setAccessMode(rightsOf[what])
+  for (const by of ways) arrive(by)
+  await chat.subscribe()
+  expect(sent.at(-1).extra?.attachOnly ? 'attaches' : 'joins').toBe(does)
+})
+
+test('a link joins once: a new connection only attaches', async () => {
+  const { chat, sent } = await pageWith([{ topic: 'grpA' }], 'navigate')
+  chat.setAccessMode(rightsOf['is in'])
+  await chat.subscribe()
+  chat._resetSub()
+  await chat.subscribe()
+  expect(sent.slice(-2).map(({ extra }) => extra)).toEqual([undefined, { attachOnly: true }])
+})
+
+test('a link on a new device waits for the list of chats, which tells of a block', async () => {
+  const { me, chat, sent, tinode } = await pageWith([], 'navigate')
+  chat._new = true
+  const acs = new chat.acs.constructor(rightsOf['has blocked'])
+  tinode.getMeta = async () => me._processMetaSubs([{ topic: 'grpA', acs }])
+  await chat.subscribe()
+  expect(sent.at(-1).extra).toEqual({ attachOnly: true })
+})
+
+test.for([
+  ['has left', ['#/'], ['You are no longer in this chat.']],
+  ['has blocked', ['#/'], ['You have blocked this chat.']],
+  ['is banned from', [], []],
+] as const)('the server refuses a chat that the user %s', async ([what, ...outcome]) => {
+  const { chat, answer, places, said } = await pageWith([])
+  chat._new = what === 'has left'
+  chat.setAccessMode(rightsOf[what])
+  answer.code = 403
+  await expect(chat.subscribe()).rejects.toMatchObject({ code: 403 })
+  expect([places, said]).toEqual(outcome)
 })

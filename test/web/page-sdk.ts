@@ -39,7 +39,8 @@ export function loggedInPage(scripts: readonly string[], globals: object = {}, o
       text.replace('{reason}', `${values?.reason}`),
     explain: ({ text }: typeof answer) => text,
     inShape: (it: unknown) => it,
-    openChat: () => 'grpA',
+    open: 'grpA',
+    openChat: () => flotilla.open,
   }
   const tinode = pageClient({ flotilla, ...ofSdk })
   Object.assign(tinode, { _authenticated: true, _myUID: 'usrAnn', _serverInfo: {} })

@@ -67,10 +67,10 @@ test.for(['https://a.example/', 'https://a.example/team/chat/'])(
   async (scope) => {
     const other = 'https://a.example.org/else'
     expect(await worker(scope, [other])('notificationclick', click)).toEqual([
-      `new window at ${scope}#/grpOne`,
+      `new window at ${scope}#/grpOne?notice=1`,
     ])
     expect(await worker(scope, [other, `${scope}#/x`])('notificationclick', click)).toEqual([
-      `${scope}#/x goes to ${scope}#/grpOne`,
+      `${scope}#/x goes to ${scope}#/grpOne?notice=1`,
       `${scope}#/x comes to the front`,
     ])
   },
