@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { listBeginning } from '../../src/edge/inspection.ts'
 import type { ListPage, ListPlace } from '../../src/edge/inspection.ts'
 import type { FoundAccount } from '../../src/chat/admin-views.ts'
+import type { FileRequest } from '../../src/chat/file-request.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
@@ -107,4 +108,19 @@ test('each file is listed once, also if a partition has more than one read takes
   const asked = hub.inspection.list('files', listBeginning, everybody, 1_000)
   await world.settle(500)
   expect((await asked)!.found.map((it) => it.file)).toEqual(ids)
+})
+
+test('an upload that has not ended is listed, so that an erasure finds it; once it is taken down it is not', async () => {
+  const world = await worldOf(0)
+  const { hub } = world.node(3)
+  const file = fileIdFromBytes(Buffer.alloc(16, 1))
+  const listedAfter = async (order: FileRequest) => {
+    await Promise.all([hub.order(file, order), world.settle(500)])
+    const asked = hub.inspection.list('files', listBeginning, everybody, 10)
+    await world.settle(500)
+    return (await asked)!.found
+  }
+  const coming = await listedAfter({ kind: 'file-begin', uid: uid(0) })
+  expect(coming).toMatchObject([{ file, uid: uid(0), isComing: true }])
+  expect(await listedAfter({ kind: 'file-delete', admin: 'kim' })).toEqual([])
 })
