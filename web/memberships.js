@@ -16,6 +16,7 @@
   let linked = visit?.type === 'navigate' ? askedFor() : undefined
   /** Chats to which a link or a click has led, until they are attached or gone. */
   const asked = new Set([linked])
+  if (visit?.type === 'reload' && history.state === 'asked') asked.add(askedFor())
   /** The connection over which the list of chats has come last, by the server's greeting. @type {unknown} */
   let listed
 
@@ -107,16 +108,22 @@
   }
 
   // The page marks each address that it shows. A link or a click makes one without a mark, "Back" and "Forward" do not.
+  // The mark also tells a reload that the chat is still asked for.
+  const mark = () => history.replaceState(asked.has(openChat()) ? 'asked' : 'shown', '')
   let shown = openChat()
-  history.replaceState('shown', '')
+  mark()
   window.addEventListener('popstate', ({ state }) => {
     if (state === null && openChat() !== shown) asked.add(askedFor())
     if (listed || openChat()) shown = openChat() // the app clears the address while it starts
-    history.replaceState('shown', '')
+    mark()
   })
 
+  /** The device also keeps a chat that was chosen and has not begun. It has no rights. @param {any} chat */
+  const hasBegun = (chat) => !chat._new && Number.isInteger(chat.acs.want)
   /** @param {any} chat */
-  const isBlocked = (chat) => !chat._new && !chat.acs.isJoiner('want')
+  const isBlocked = (chat) => hasBegun(chat) && !chat.acs.isJoiner('want')
+  /** It was written before the page was loaded. @param {any} chat */
+  const hasFirstMessage = (chat) => !chat._new && !hasBegun(chat) && chat.messageCount() > 0
   /** The server has refused a chat that the user has left or blocked. @param {any} chat @param {Error} error */
   const stayOut = (chat, error) => {
     error.message = isBlocked(chat) ? say('You have blocked this chat.') : ended()
@@ -141,10 +148,11 @@
       if (this.cacheGetTopic(name) !== chat) throw new Error(ended())
       if (!me.isSubscribed()) throw notYet()
     }
-    const attachOnly = !asked.has(name) || isBlocked(chat)
+    const attachOnly = !(asked.has(name) || hasFirstMessage(chat)) || isBlocked(chat)
     try {
       const answer = await subscribe.call(this, name, get, attachOnly ? { attachOnly } : set)
       asked.delete(name)
+      mark()
       if (name === linked) linked = undefined
       return answer
     } catch (/** @type {any} */ error) {

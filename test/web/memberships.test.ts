@@ -5,9 +5,9 @@ const removed = [{ topic: 'grpA', deleted: new Date(2) }]
 const rightsOfBen = (dacs: object) => ({ what: 'acs', src: 'usrBen', dacs })
 
 /** A page that has logged in, with `grpA` open. The list of chats will have `rows`, and has not come yet. */
-async function pageWith(rows: object[], type = 'reload') {
+async function pageWith(rows: object[], type = 'reload', mark: string | null = null) {
   const places: string[] = []
-  const history = { state: null, replaceState: (state: null) => (history.state = state) }
+  const history = { state: mark, replaceState: (state: string) => (history.state = state) }
   const location = { hash: '#/grpA', replace: (place: string) => places.push(place) }
   const page = loggedInPage(['memberships.js'], {
     performance: { getEntriesByType: () => [{ type }] },
@@ -39,7 +39,7 @@ async function pageWith(rows: object[], type = 'reload') {
       page.window.dispatchEvent(Object.assign(new Event('popstate'), { state }))
     }
   }
-  return { ...page, me, chat, joined, shown: () => shown, arrive, places }
+  return { ...page, me, chat, joined, shown: () => shown, arrive, places, history }
 }
 
 test('a chat that the user is no longer in is closed, and not joined again', async () => {
@@ -223,6 +223,30 @@ test.for([
   for (const by of ways) arrive(by)
   await chat.subscribe()
   expect(sent.at(-1).extra?.attachOnly ? 'attaches' : 'joins').toBe(does)
+})
+
+// The device keeps each chat that the app has named, also one that has not begun.
+test.for([
+  ['nothing else', 'attaches'],
+  ['a link', 'joins'],
+  ['a first message that waits', 'joins'],
+] as const)('a chat without rights on the device, and %s: the page %s', async ([what, does]) => {
+  const { chat, arrive, sent } = await pageWith([])
+  if (what === 'a link') arrive('link')
+  if (what === 'a first message that waits') chat._messages.put({ seq: 0xfffffff, content: 'Hi' })
+  await chat.subscribe()
+  expect(sent.at(-1).extra?.attachOnly ? 'attaches' : 'joins').toBe(does)
+})
+
+test('a link holds over a reload, until the chat is attached', async () => {
+  const before = await pageWith([])
+  before.arrive('link')
+  const first = await pageWith([], 'reload', before.history.state)
+  await first.chat.subscribe()
+  const second = await pageWith([], 'reload', first.history.state)
+  await second.chat.subscribe()
+  const extras = [first, second].map(({ sent }) => sent.at(-1).extra)
+  expect(extras).toEqual([undefined, { attachOnly: true }])
 })
 
 test('a link joins once: a new connection only attaches', async () => {
