@@ -77,6 +77,13 @@ const ringChange = [
 /** Without a connection the app failed to decline a call, and rang on: `[of the app, ours]`. */
 const hangUpChange = ['handleCallHangup(e,t){', 'handleCallHangup(e,t){if(!this.tinode.isConnected())return;']
 
+/** The app dropped a forwarded message if the chat for it was new: `[of the app, ours]`. */
+const forwardChange = [
+  ',this.setState({newTopicParams:i},t=>{this.handleTopicSelected(e)})',
+  ';const kept=this.state.forwardDialogVisible&&{forwardMessage:this.state.forwardMessage};' +
+    'this.setState({newTopicParams:i},t=>{this.handleTopicSelected(e),kept&&this.setState(kept)})',
+]
+
 /** `unanswered.js` shows the app's dialog, also before a login: `[of the app, ours]`. */
 const alertChange = ['this.handleShowAlert=', 'flotilla.showAlert=this.handleShowAlert=']
 
@@ -297,6 +304,7 @@ export function changedScript(file, original, version) {
     for (const change of [...passwordChanges, ...rightsChanges]) text = replaced(text, ...change)
     for (const change of [refusedCallChange, endedCallChange, ringChange, hangUpChange])
       text = replaced(text, ...change)
+    text = replaced(text, ...forwardChange)
     text = replaced(text, ...alertChange)
     text = replaced(text, ...elementChange)
     text = replaced(text, ...escapeChange)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { loggedInPage } from './page-sdk.ts'
+import { appMethod, loggedInPage } from './page-sdk.ts'
 
 const removed = [{ topic: 'grpA', deleted: new Date(2) }]
 const rightsOfBen = (dacs: object) => ({ what: 'acs', src: 'usrBen', dacs })
@@ -278,4 +278,22 @@ test.for([
   answer.code = 403
   await expect(chat.subscribe()).rejects.toMatchObject({ code: 403 })
   expect([places, said]).toEqual(outcome)
+})
+
+test.for([
+  ['in "Forward to" takes the message along', true, 'Hi'],
+  ['elsewhere does not', false, null],
+] as const)('a stranger who is chosen %s', ([, forwardDialogVisible, kept]) => {
+  const app = {
+    state: { forwardDialogVisible, forwardMessage: 'Hi' as string | null },
+    tinode: { isTopicCached: () => false },
+    handleTopicSelected: () => app.setState({ forwardMessage: null }),
+    setState: (state: object, drawn?: () => void) => {
+      Object.assign(app.state, state, { forwardDialogVisible: false })
+      drawn?.()
+    },
+  }
+  const Tinode = { isP2PTopicName: () => true }
+  appMethod('handleStartTopicRequest', { Ts: { Tinode } }).call(app, 'usrBen')
+  expect(app.state.forwardMessage).toBe(kept)
 })
