@@ -16,7 +16,12 @@
   let linked = visit?.type === 'navigate' ? askedFor() : undefined
   /** Chats to which a link or a click has led, until they are attached or gone. */
   const asked = new Set([linked])
-  if (visit?.type === 'reload' && history.state === 'asked') asked.add(askedFor())
+  if (visit?.type === 'reload' && history.state?.asked) {
+    // Until the login the app keeps the chat out of the address.
+    const address = location.hash.replace(/^#?([^/?]*)[^?]*/, `#$1/${history.state.asked}`)
+    history.replaceState(history.state, '', address)
+    asked.add(askedFor())
+  }
   /** The connection over which the list of chats has come last, by the server's greeting. @type {unknown} */
   let listed
 
@@ -108,9 +113,9 @@
   }
 
   // The page marks each address that it shows. A link or a click makes one without a mark, "Back" and "Forward" do not.
-  // The mark also tells a reload that the chat is still asked for.
-  const mark = () => history.replaceState(asked.has(openChat()) ? 'asked' : 'shown', '')
+  // The mark also tells a reload which chat is still asked for.
   let shown = openChat()
+  const mark = () => history.replaceState({ asked: asked.has(shown) && shown }, '')
   mark()
   window.addEventListener('popstate', ({ state }) => {
     if (state === null && openChat() !== shown) asked.add(askedFor())

@@ -5,10 +5,14 @@ const removed = [{ topic: 'grpA', deleted: new Date(2) }]
 const rightsOfBen = (dacs: object) => ({ what: 'acs', src: 'usrBen', dacs })
 
 /** A page that has logged in, with `grpA` open. The list of chats will have `rows`, and has not come yet. */
-async function pageWith(rows: object[], type = 'reload', mark: string | null = null) {
+async function pageWith(rows: object[], type = 'reload', mark: unknown = null, hash = '#/grpA') {
   const places: string[] = []
-  const history = { state: mark, replaceState: (state: string) => (history.state = state) }
-  const location = { hash: '#/grpA', replace: (place: string) => places.push(place) }
+  const location = { hash, replace: (place: string) => places.push(place) }
+  const replaceState = (state: unknown, _: string, address = location.hash) => {
+    history.state = state
+    location.hash = address
+  }
+  const history = { state: mark, replaceState }
   const page = loggedInPage(['memberships.js'], {
     performance: { getEntriesByType: () => [{ type }] },
     location,
@@ -39,7 +43,7 @@ async function pageWith(rows: object[], type = 'reload', mark: string | null = n
       page.window.dispatchEvent(Object.assign(new Event('popstate'), { state }))
     }
   }
-  return { ...page, me, chat, joined, shown: () => shown, arrive, places, history }
+  return { ...page, me, chat, joined, shown: () => shown, arrive, places, history, location }
 }
 
 test('a chat that the user is no longer in is closed, and not joined again', async () => {
@@ -296,4 +300,24 @@ test.for([
   const Tinode = { isP2PTopicName: () => true }
   appMethod('handleStartTopicRequest', { Ts: { Tinode } }).call(app, 'usrBen')
   expect(app.state.forwardMessage).toBe(kept)
+})
+
+test.for([
+  ['', '#/grpA'],
+  ['#register', '#register/grpA'],
+] as const)('a link holds over a reload of the form at "%s"', async ([form, address]) => {
+  const { flotilla, window, history } = await pageWith([], 'navigate')
+  flotilla.open = undefined // the app clears the address
+  window.dispatchEvent(Object.assign(new Event('popstate'), { state: null }))
+  const { location } = await pageWith([], 'reload', history.state, form)
+  expect(location.hash).toBe(address)
+})
+
+test('a reload of the list of chats opens no chat that a link has led to before', async () => {
+  const { flotilla, window, history, me } = await pageWith([], 'navigate')
+  me._processMetaSubs([])
+  flotilla.open = undefined
+  window.dispatchEvent(Object.assign(new Event('popstate'), { state: null }))
+  const { location } = await pageWith([], 'reload', history.state, '#/')
+  expect(location.hash).toBe('#/')
 })
