@@ -159,6 +159,7 @@
       asked.delete(name)
       mark()
       if (name === linked) linked = undefined
+      if (name === openChat() && flotilla.app.state.errorText === ended()) flotilla.app.handleError()
       return answer
     } catch (/** @type {any} */ error) {
       if (attachOnly && error.code === 403 && !chat.acs.isJoiner('want')) stayOut(chat, error)

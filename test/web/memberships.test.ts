@@ -321,3 +321,14 @@ test('a reload of the list of chats opens no chat that a link has led to before'
   const { location } = await pageWith([], 'reload', history.state, '#/')
   expect(location.hash).toBe('#/')
 })
+
+test.for([
+  ['You are no longer in this chat.', [undefined]],
+  ['Something else.', []],
+] as const)('who joins again is no longer told that they are out: %s', async ([note, news]) => {
+  const { chat, flotilla, arrive, said } = await pageWith([])
+  flotilla.app.state.errorText = note
+  arrive('link')
+  await chat.subscribe()
+  expect(said).toEqual(news)
+})

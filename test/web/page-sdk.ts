@@ -50,7 +50,7 @@ export function loggedInPage(scripts: readonly string[], globals: object = {}, o
     const ctrl = { id, topic, ...answer, params: { seq: sent.length } }
     tinode._connection.onMessage(JSON.stringify({ ctrl }))
   }
-  flotilla.app = { tinode, handleError: (text: string) => said.push(text) }
+  flotilla.app = { tinode, state: {}, handleError: (text: string) => said.push(text) }
   const window = Object.assign(new EventTarget(), {
     flotilla,
     tinode: { Tinode: tinode.constructor },
