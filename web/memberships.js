@@ -97,6 +97,8 @@
       }
       listed = tinode.getServerInfo()
       _processMetaSubs.call(me, valid)
+      // After a new connection the app opens no chat until it hears of the list. The SDK does not tell it of an empty one.
+      if (valid.length === 0) me.onSubsUpdated?.([], 0)
     }
   }
 

@@ -332,3 +332,11 @@ test.for([
   await chat.subscribe()
   expect(said).toEqual(news)
 })
+
+test.for([[[]], [[{ topic: 'grpA' }]]])('the app hears once of the list %j', async ([rows]) => {
+  const { me } = await pageWith([])
+  let heard = 0
+  me.onSubsUpdated = () => heard++
+  me._processMetaSubs(rows)
+  expect(heard).toBe(1)
+})
