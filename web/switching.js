@@ -33,12 +33,25 @@
     else if (flotilla.chat?.state.topic === chat.name) flotilla.chat.subscribe(chat)
   }
 
-  /** For the view, which hears the answer only if the chat is still open. @param {any} chat @param {any[]} args */
-  const attach = (chat, ...args) => {
+  /**
+   * The view asks for messages with `{sub}` if it may read, or when it learns that of an attached chat. It asked for none if the
+   * list of chats came in between. @param {any} chat @param {{ data?: object }} [get]
+   */
+  const askForMessages = (chat, get) => {
+    if (get?.data || !chat.isSubscribed() || !flotilla.chat?.state.isReader) return
+    void chat.getMeta(chat.startMetaQuery().withLaterData(24).build())
+  }
+
+  /** For the view, which hears the answer only if the chat is still open. @param {any} chat @param {object} [get] @param {object} [set] */
+  const attach = (chat, get, set) => {
     const { name } = chat // a new group gets another one
-    const answer = chat.subscribe(...args)
+    const answer = chat.subscribe(get, set)
     return new Promise((tell) => {
-      const end = () => (openChat() === name ? tell(answer) : detach(chat))
+      const end = () => {
+        if (openChat() !== name) return detach(chat)
+        askForMessages(chat, get)
+        tell(answer)
+      }
       answer.then(end, end)
     })
   }
