@@ -1,4 +1,5 @@
-// A reporter of vitest for results.mjs. It writes to the file RESULTS, for each test file, how many tests passed and what failed.
+// A reporter of vitest for results.mjs. It writes to the file RESULTS, for each test file, how many tests passed, what failed, and what
+// passed only when it was tried again.
 // The JSON reporter leaves out errors that no test has caught, though they make the run fail.
 import { writeFileSync } from 'node:fs'
 import { relative } from 'node:path'
@@ -8,10 +9,14 @@ const textOf = (errors) => errors.map(({ stack, message }) => stack ?? message).
 export default class Results {
   onTestRunEnd(modules, uncaught) {
     const files = {}
-    const fileOf = (path) => (files[relative(process.cwd(), path)] ??= { passed: 0, failures: [] })
+    const fileOf = (path) => (files[relative(process.cwd(), path)] ??= { passed: 0, failures: [], retried: [] })
     for (const module of modules) {
       const file = fileOf(module.moduleId)
-      file.passed += [...module.children.allTests('passed')].length
+      for (const test of module.children.allTests('passed')) {
+        file.passed++
+        const { errors = [] } = test.result()
+        if (errors.length > 0) file.retried.push({ name: test.fullName, said: textOf(errors) })
+      }
       for (const test of module.children.allTests('failed')) {
         file.failures.push({ name: test.fullName, said: textOf(test.result().errors) })
       }

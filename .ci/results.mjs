@@ -13,6 +13,7 @@ const files = Object.entries({ ...filesOf(first), ...filesOf(second) })
 if (what === 'failed') {
   for (const [path, { failures }] of files) if (failures.length > 0) console.log(path)
 } else if (what === 'explain') {
+  explain('failed, and passed when tried again', filesOf(first), 'retried')
   explain('failed', filesOf(first))
   explain('failed again, alone', filesOf(second))
 } else {
@@ -28,9 +29,9 @@ function filesOf(report) {
   return JSON.parse(readFileSync(report, 'utf8') || '{}')
 }
 
-function explain(how, results) {
+function explain(how, results, which = 'failures') {
   const failures = Object.entries(results).flatMap(([path, file]) =>
-    file.failures.map((failure) => ({ path, ...failure })),
+    file[which].map((failure) => ({ path, ...failure })),
   )
   for (const { path, name, said } of failures.slice(0, shownFailures)) {
     console.log(`${how}: ${path}: ${name}`)
