@@ -14,8 +14,9 @@ test.runIf(hasFirefox)(
     await until('page that is kept', async () => (await firefox.ask(isKept)) === '200', 60_000)
     await cluster.stop(0, 'SIGKILL')
     await firefox.visit(page)
-    expect(await firefox.ask(`document.querySelector('#side-caption-panel')?.innerText`)).toContain(
-      'Sign In',
-    )
+    // Firefox can end the visit while the page is still loading.
+    const title = () =>
+      firefox.ask(`String(document.querySelector('#side-caption-panel')?.innerText)`)
+    await expect.poll(title, { timeout: 30_000 }).toContain('Sign In')
   },
 )
