@@ -52,9 +52,6 @@ const patchedSource = {
   transform: (code: string, id: string) => patched(relative(import.meta.dirname, id), code),
 } as const
 
-/** Workers get it through their environment, and so does each process that a test starts. */
-const optimizeLater = `--require ${JSON.stringify(join(import.meta.dirname, 'test/optimize-later.cjs'))}`
-
 export default defineConfig({
   plugins: 'SMALL_BOUNDS' in process.env ? [smallBounds] : [],
   test: {
@@ -62,7 +59,6 @@ export default defineConfig({
     hookTimeout: 60_000,
     // For two cores: tests with processes wait for a quarter of their time.
     maxWorkers: 3,
-    env: { NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} ${optimizeLater}` },
     reporters: ['default'],
     setupFiles: 'PROPERTY_SEED' in process.env ? ['test/property-seed.ts'] : [],
     // They run in the order of their names. The long files are in the first, so that no core waits for one of them at the end.
