@@ -57,7 +57,7 @@ export function missedAfter(s: TopicState, member: Member, most: number): number
   return first === undefined ? seq : first[0] - 1
 }
 
-/** Times in ms. `touched`: of the last message, or `updated` without R; 0 for a user. `online` as in MeRow; false for a user. */
+/** Times in ms. `touched`: of the last message, `updated` without R, of the joining without J; 0 for a user. `online` as in MeRow; false for a user. */
 export interface RowTimes {
   readonly updated: number
   readonly touched: number
@@ -66,13 +66,15 @@ export interface RowTimes {
 
 /**
  * When the member's row on `me` last changed: `touched` by a message, `updated` by anything else. A deletion changes what is
- * unread. Who may not read hears of neither messages nor deletions.
+ * unread. Who may not read hears of neither messages nor deletions. Lists are ordered by `touched`, so after a block or a ban
+ * it is a time that nobody can raise.
  */
 export function timesOfRow(
   { description, head }: TopicState,
   member: Member,
 ): { updated: number; touched: number } {
   const updated = Math.max(description.updated, member.updated, member.marked)
+  if (member.mode === 0) return { updated, touched: member.created }
   if ((member.mode & R) === 0) return { updated, touched: updated }
   return { updated: Math.max(updated, head.cleared), touched: head.touched }
 }

@@ -67,6 +67,28 @@ test.each(['N', 'JW'])(
   },
 )
 
+test.each(['chat', 'group'])('nobody moves a blocked %s up in the list', async (kind) => {
+  const { world, clients } = await Scene.make(spread, 3)
+  const [pest, ann, friend] = [clients[0]!, clients[1]!, clients[2]!]
+  const blocked = kind === 'chat' ? p2pName(pest.uid, ann.uid) : group
+  await pest.sub(blocked)
+  await ann.me()
+  await ann.ask(blocked, set({ mode: 'N' }))
+  await friend.sub(p2pName(friend.uid, ann.uid))
+  const rename: Command = { kind: 'set', desc: { public: { fn: 'look at me' } } }
+  const described = kind === 'chat' ? meTopic(pest.uid) : group
+  await pest.me()
+  for (const [topic, command] of [
+    [blocked, set({ user: ann.uid, mode: 'JRA' })],
+    [described, rename],
+  ] as const) {
+    expect(await pest.ask(topic, command)).toMatchObject({ code: 200 })
+    await world.settle()
+    const list = await ann.ask(meTopic(ann.uid), { kind: 'get', query: { what: ['sub'] } })
+    expect(list.sub[0].topic).toBe(friend.uid)
+  }
+})
+
 test.each<[string, Command, 'chat' | 'me']>([
   ['blocks the chat', set({ mode: 'N' }), 'chat'],
   ['mutes it', set({ mode: 'JRWA' }), 'chat'],
