@@ -12,6 +12,7 @@ import { fewIndexes } from './few-indexes.ts'
 import { finding } from './finding.ts'
 import type { Finding } from './finding.ts'
 import { fullHeaps } from './full-heaps.ts'
+import { otherOptions } from './other-options.ts'
 import { beyondRefill, waitsInVain } from './refills.ts'
 import { slowLinks } from './slow-links.ts'
 import { fewCopies, lackedFiles, lowFactor, moreNodes } from './too-few-copies.ts'
@@ -128,22 +129,6 @@ function upkeep(found: readonly Found[], heard: readonly Facts[], now: number): 
       cure: 'raise the limit of open files (ulimit -n, LimitNOFILE) to 65,536',
     }),
   ]
-}
-
-/** Profiles come first: a node that is left in development lets anybody in. */
-function otherOptions(found: readonly Found[]): Finding {
-  const good = 'those that must be the same on every node are'
-  if (new Set(found.flatMap(({ status }) => status.profile ?? [])).size > 1) {
-    const own = ({ status: { profile } }: Said) => (profile ? `its profile is ${profile}` : '')
-    return finding('options', 'bad', found, own, {
-      good,
-      cure: 'in development a node takes the stock API key, and anybody may sign up. Set "profile" in the cluster file, and on each node that has joined: flotilla config set --data DIR --profile production. Restart those that differ',
-    })
-  }
-  return finding('options', 'care', found, ({ status }) => ownSettings(status, found), {
-    good,
-    cure: 'give all nodes the same cluster file, environment and files of settings, and restart those that differ one by one',
-  })
 }
 
 export const copySecrets =
@@ -289,19 +274,6 @@ function edgesAmong(nodes: readonly Examined[]): string {
 function versionOf(heard: readonly Facts[]): (node: Facts) => string {
   const isMixed = new Set(heard.map(({ version }) => version)).size > 1
   return ({ version }) => (isMixed ? version : '')
-}
-
-/** What a node has where others of its version have something else. Other versions may tell of other options. */
-function ownSettings({ settings, node }: NodeStatus, found: readonly Said[]): string {
-  if (settings === undefined) return ''
-  const all = found.flatMap(({ status }) =>
-    status.settings === undefined || status.node.version !== node.version ? [] : [status.settings],
-  )
-  const names = new Set(all.flatMap((one) => Object.keys(one)))
-  return [...names]
-    .filter((name) => all.some((one) => one[name] !== settings[name]))
-    .map((name) => `${name} is ${settings[name] ?? 'not set'}`)
-    .join(', ')
 }
 
 function brokenLinks({ members }: NodeStatus): string {
