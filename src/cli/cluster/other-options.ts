@@ -1,4 +1,5 @@
 import type { NodeStatus } from '../../admin/facts.ts'
+import { isMajority } from '../../majority.ts'
 import type { Found, Said } from './examined.ts'
 import { finding } from './finding.ts'
 import type { Finding } from './finding.ts'
@@ -19,7 +20,7 @@ export function otherOptions(found: readonly Found[]): Finding {
   })
 }
 
-/** What a node has where others of its version have something else. Other versions may tell of other options. */
+/** What a node has, unless most nodes of its version have the same. Other versions may tell of other options. */
 function ownSettings({ settings, node }: NodeStatus, found: readonly Said[]): string {
   if (settings === undefined) return ''
   const all = found.flatMap(({ status }) =>
@@ -27,7 +28,14 @@ function ownSettings({ settings, node }: NodeStatus, found: readonly Said[]): st
   )
   const names = new Set(all.flatMap((one) => Object.keys(one)))
   return [...names]
-    .filter((name) => all.some((one) => one[name] !== settings[name]))
-    .map((name) => `${name} is ${settings[name] ?? 'not set'}`)
+    .flatMap((name) => {
+      const values = all.map((one) => one[name] ?? 'not set')
+      const own = settings[name] ?? 'not set'
+      const usual = values.find((value) =>
+        isMajority(values.filter((it) => it === value).length, values.length),
+      )
+      if (own === usual) return []
+      return `${name} is ${own}${usual === undefined ? '' : ` (on most nodes: ${usual})`}`
+    })
     .join(', ')
 }
