@@ -261,7 +261,7 @@ export class TopicState {
     if (spans.length === 0) return null
     this.#headDirty = true
     this.deletions.grow(before, { id: head.clear, uid: '', spans })
-    this.#erase(spans, true)
+    this.eraseRows(spans, true)
     return expiryNotice(head.clear, spans)
   }
 
@@ -282,7 +282,7 @@ export class TopicState {
     this.#headDirty = true
     if (this.deletions.size >= maxDeletions) this.deletions.fold(this.times.expiredBy)
     this.deletions.add({ id, uid, spans })
-    if (uid === '') this.#erase(spans)
+    if (uid === '') this.eraseRows(spans)
     return id
   }
 
@@ -295,13 +295,22 @@ export class TopicState {
     this.#headDirty = true
     const all: Span[] = head.seq === 0 ? [] : [[1, head.seq + 1]]
     this.deletions.replaceBy({ id, uid: '', spans: all })
-    this.#erase(all)
+    this.eraseRows(all)
     this.members.keepOnly(kept)
     this.#description = emptyDescription()
     this.#descriptionDirty = true
     this.times.keepFor(0, head.seq + 1, 0)
     const { scheduled, attachments } = this.rare
     for (const { files = [] } of scheduled.takeAll()) attachments.hold(files, -1)
+  }
+
+  /** Sweeps will remove the rows of these messages, which are hidden from everybody. */
+  eraseRows(spans: readonly Span[], isSlow = false): void {
+    // Rows of trimmed messages are removed separately.
+    const { kept, seq } = this.head
+    const there = withoutSpans(clipSpans(spans, kept, seq + 1), this.times.gaps)
+    this.#erasing.add(there, isSlow)
+    this.#rare?.attachments.release(there)
   }
 
   /** Rows of deleted or trimmed messages, or of hidden members, are still there. */
@@ -365,14 +374,6 @@ export class TopicState {
       this.repeats.size * 120 +
       (this.#rare?.weight ?? 0)
     )
-  }
-
-  #erase(spans: readonly Span[], isSlow = false): void {
-    // Rows of trimmed messages are removed separately.
-    const { kept, seq } = this.head
-    const there = withoutSpans(clipSpans(spans, kept, seq + 1), this.times.gaps)
-    this.#erasing.add(there, isSlow)
-    this.#rare?.attachments.release(there)
   }
 
   /** The trimmed messages whose rows are removed now, at most `most`. */

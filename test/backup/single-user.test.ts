@@ -7,6 +7,7 @@ import type { RunningCluster } from '../../src/backup/single.ts'
 import type { AccountFacts, TopicFacts } from '../../src/chat/admin-views.ts'
 import { deliveryEventsOf } from '../../src/chat/delivery-event.ts'
 import type { Row } from '../../src/chat/entity.ts'
+import { decodeMessage } from '../../src/chat/message-row.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
@@ -254,4 +255,23 @@ test.for([team, anna])('a restore of %s that comes second leaves no claim', asyn
   expect(w.ask(name, { kind: 'name-find' })).toBe(holder)
   remove()
   expect(w.ask(name, { kind: 'name-find' })).toBeNull()
+})
+
+test('what a restore that broke off has written of somebody who is erased since does not stay', async () => {
+  const w = benHasLeft()
+  w.run(anna, team, pub('hers'))
+  const [first, second] = [backUp(w), backUp(w)]
+  w.ask(team, { kind: 'close-topic', admin })
+  const ask = w.ask.bind(w)
+  w.ask = (name, request) => {
+    if (request.kind === 'restore-topic') throw new Error('the node has ended')
+    return ask(name, request)
+  }
+  await expect(first.topic(team)).rejects.toThrow('has ended')
+  w.ask = ask
+  w.ask(ben, { kind: 'close', admin, forget: true })
+  await second.topic(team)
+  w.ask(team, { kind: 'sweep' })
+  const stored = rowsOf(w, team).filter(({ table }) => table === tables.messages)
+  expect(stored.map(({ value }) => decodeMessage(value).from)).toEqual([anna])
 })
