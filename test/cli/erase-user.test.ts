@@ -28,6 +28,7 @@ let groups: TopicName[]
 let read: Set<string>
 let unreadable: TopicName | null
 let uploads: () => FilesPage
+let backups: object | undefined
 /** Whether the list says that a group is open. */
 let said: (group: TopicName) => boolean | undefined
 /** Called with each request that was carried out, as `DELETE users`. 'lost': its answer is, and it is repeated. */
@@ -85,7 +86,7 @@ vi.mock('../../src/cli/commands/people-call.ts', () => ({
   lookAt: async (_: unknown, path: string[], query: object) =>
     path[1] === unreadable ? null : answer('GET', path, { query }),
   askPeople: async (_: unknown, ask: (admin: object) => unknown) =>
-    ask({ people: answer, status: () => ({}) }),
+    ask({ people: answer, status: () => ({ backups }) }),
 }))
 
 const erase = () => eraseCommand.handler({ who: ben, yes: true, json: false } as never)
@@ -98,6 +99,7 @@ beforeEach(() => {
   groups = [other, team]
   read = new Set()
   unreadable = null
+  backups = undefined
   uploads = () => ({ files: [], next: null })
   said = (group) => group === open
   carriedOut = () => {}
@@ -353,4 +355,13 @@ test('the command ends although others write in a group between any two of its r
   await erase()
   expect(left).toBeGreaterThan(0)
   expect(authorsIn(team)).not.toContain(ben)
+})
+
+test('a backup that is being written does not count as the one that forgets them', async () => {
+  const [began, everyMs] = [Date.now(), 3_600_000]
+  backups = { everyMs, newestAt: began - everyMs - 60_000 }
+  const printed = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  await eraseCommand.handler({ who: ben, yes: true, json: true } as never)
+  const { ownBackupsBy } = JSON.parse(String(printed.mock.calls[0]![0]))
+  expect(Date.parse(ownBackupsBy)).toBeGreaterThanOrEqual(began + everyMs)
 })

@@ -74,7 +74,8 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       throw new CommandFailed('failed', `${uid} is erased, but ${faults.join('\nAnd ')}`)
     }
     const [messages, topics] = [tally.messages, tally.topics.size]
-    const dueAt = backups === null ? null : (backups.newestAt ?? Date.now()) + backups.everyMs
+    // Not counted from the newest backup: a later one may be under way, or done by now, and still have them.
+    const dueAt = backups === null ? null : Date.now() + backups.everyMs
     if (json) {
       const ownBackupsBy = dueAt === null ? null : new Date(dueAt).toISOString()
       return printJson({ user: uid, changed, messages, topics, files, ownBackupsBy })
@@ -84,7 +85,7 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     )
     if (dueAt !== null) {
       say(
-        `The cluster's own backups forget them with the next one, by ${new Date(dueAt).toISOString()}`,
+        `The cluster's own backups forget them with the next one that begins, by ${new Date(dueAt).toISOString()}`,
       )
     }
     say(
