@@ -1,13 +1,11 @@
 import { isLocalRefusal } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
 import type { Archive, Chat } from './archive.ts'
-import type { ImportProgress } from './import-progress.ts'
 import { ImportRefused } from './import-refused.ts'
 
 interface RepetitionDeps {
   readonly archive: Archive
   readonly calls: Pick<ApiCalls, 'call'>
-  readonly progress: ImportProgress
 }
 
 interface ListedGroup {
@@ -24,14 +22,10 @@ class BroughtBefore extends ImportRefused {
   }
 }
 
-/** Throws ImportRefused if the progress is new, and a group has the name of a chat and the time of its first message. */
-export async function refuseRepetition({
-  archive,
-  calls,
-  progress,
-}: RepetitionDeps): Promise<void> {
+/** For a new progress. Throws ImportRefused if a group has the name of a chat and the time of its first message. */
+export async function refuseRepetition({ archive, calls }: RepetitionDeps): Promise<void> {
   const chats = archive.chats.filter(({ kind }) => kind === 'group')
-  if (chats.length === 0 || (await progress.people()).size > 0) return
+  if (chats.length === 0) return
   for await (const group of groupsOf(calls)) {
     for (const chat of chats.filter(({ name }) => name === group.name)) {
       const at = await beginningOf(archive, chat)

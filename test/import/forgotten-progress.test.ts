@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
 import { program } from '../../src/cli/program.ts'
+import { Importer } from '../../src/import/importer.ts'
 import { adminWords, api, apiWords, folder, people, say, withOwnNode } from './import-node.ts'
 import { writeFolder } from './old-exports.ts'
 
@@ -35,4 +36,20 @@ test('a later export is refused without the progress of the earlier one, unless 
   await run('another-team', [0])
   await run('june', [2, 3], '--progress', join(folder, 'anew'))
   expect(await sizes()).toEqual([1, 2, 3])
+})
+
+test('an import is refused while one with another folder is under way, and has made no group yet', async () => {
+  vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  const before = await sizes()
+  let second: unknown
+  const running = vi.spyOn(Importer.prototype, 'run')
+  running.mockImplementationOnce(async function (this: Importer) {
+    second = await run('there', [11, 12, 13, 14]).catch((error: unknown) => error)
+    return this.run()
+  })
+  await run('here', [11, 12, 13, 14])
+  expect(await sizes()).toEqual([...before, 4])
+  const message = expect.stringMatching(/another import is under way.*flotilla app revoke \S+/)
+  expect(second).toMatchObject({ exit: 'refused', message })
+  await run('afterwards', [21]) // neither has left its key
 })

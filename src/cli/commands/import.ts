@@ -38,6 +38,8 @@ type ImportArguments = Whereabouts & {
 /** How often progress is shown, ms: to people, and in a file. */
 const showEveryMs = process.stderr.isTTY ? 1_000 : 10_000
 const scopes: AppRequest['scopes'] = ['send', 'read', 'users', 'groups']
+/** By this the keys of imports are known. */
+const note = 'flotilla import'
 
 /** Brings the people, groups and messages of another chat system. */
 export const importCommand: CommandModule<object, ImportArguments> = {
@@ -181,7 +183,10 @@ async function bring(said: Bringing): Promise<void> {
   const app = await keyFor(said, progress)
   const calls = new ApiCalls({ ...place, key: app.key })
   try {
-    if (said.progress === undefined) await refuseRepetition({ archive, calls, progress })
+    if (said.progress === undefined && (await progress.people()).size === 0) {
+      await refuseBesideOther(said, app)
+      await refuseRepetition({ archive, calls })
+    }
     const importer = new Importer({
       archive,
       calls,
@@ -319,10 +324,20 @@ async function keyFor(where: Whereabouts, progress: ImportProgress): Promise<Imp
     const apps = await askPeople(where, (admin) => admin.people<KnownApp[]>('GET', ['apps']))
     if (apps.some(({ id }) => id === known.id)) return known
   }
-  const body = { note: 'flotilla import', scopes, as: '', perSecond: 100_000 }
+  const body = { note, scopes, as: '', perSecond: 100_000 }
   const made = await askPeople(where, (admin) => admin.people<NewApp>('POST', ['apps'], { body }))
   await progress.knowApp(made)
   return made
+}
+
+/** Another import may bring the same archive, and have no group yet that shows it. Each makes its key first, so one of two sees the other. */
+async function refuseBesideOther(where: Whereabouts, own: ImportKey): Promise<void> {
+  const apps = await askPeople(where, (admin) => admin.people<KnownApp[]>('GET', ['apps']))
+  const other = apps.find((it) => it.note === note && it.id !== own.id)
+  if (other === undefined) return
+  throw new ImportRefused(
+    `another import is under way or was interrupted, and both might bring the same people and messages. Let it finish, or give it up: flotilla app revoke ${other.id}. If this is another archive, say --progress with a new folder`,
+  )
 }
 
 async function endKey(
