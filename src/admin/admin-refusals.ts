@@ -96,7 +96,7 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     status: 403,
     passing: false,
     says: () =>
-      'the cluster does not know this token: it was revoked, or belongs to another cluster. Make one with: flotilla token new',
+      'the cluster does not know this token: it was revoked, is from before a change of the secret, or belongs to another cluster. Make one with: flotilla token new',
   },
   'token-expired': {
     status: 403,

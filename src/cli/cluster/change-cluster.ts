@@ -26,7 +26,7 @@ export const memberPatienceMs = 5 * 60_000
 /** Give up if nobody has answered for this long, ms. */
 const silenceMs = 30_000
 /** When one node has confirmed a change, the others know of it by then, ms. */
-const spreadsMs = 5_000
+export const changeSpreadsMs = 5_000
 /** If a node says that it holds nothing, wait this long for the rest of the cluster, ms. */
 const settleMs = 10_000
 /** Nodes check their files within seconds. Only after so long is anybody told how to go on without them, ms. */
@@ -94,6 +94,17 @@ export class ClusterChange {
     return members.findLast((it) => it.name === name && it.state === 'gone')
   }
 
+  /** Null: `step` was refused, and somebody has removed the node meanwhile. */
+  async unlessRemoved<T>(name: string, step: Promise<T>): Promise<T | null> {
+    try {
+      return await step
+    } catch (error) {
+      const isRefused = error instanceof CommandFailed && error.exit === 'refused'
+      if (isRefused && (await this.formerMember(name)) !== undefined) return null
+      throw error
+    }
+  }
+
   /**
    * Asks one node after the other, again and again, until one does it, one refuses for good, or
    * time is up. Says what it waits for. Repeating the request must do no harm.
@@ -147,7 +158,7 @@ export class ClusterChange {
 
   /** The members, from a node that has heard of the drain of `name`, or of what came after it. */
   whenDraining(name: string): Promise<readonly MemberProgress[]> {
-    const end = performance.now() + spreadsMs
+    const end = performance.now() + changeSpreadsMs
     return this.watch(({ nodes }) => {
       const isActive = nodes.some((it) => it.name === name && it.state === 'active')
       return isActive && performance.now() < end ? undefined : nodes
@@ -169,7 +180,7 @@ export class ClusterChange {
       isSeen ||= node.state === 'draining'
       if (node.state !== 'draining') {
         // The node that answers may not have heard of the drain yet.
-        if (!isSeen && performance.now() - began < spreadsMs) return undefined
+        if (!isSeen && performance.now() - began < changeSpreadsMs) return undefined
         throw new CommandFailed(
           'refused',
           `somebody has made ${name} ${node.state} meanwhile; it is not drained any more`,
@@ -218,9 +229,11 @@ export class ClusterChange {
    * Asks again and again until `check` returns something. Throws CommandFailed `unreachable` if
    * nobody answers for long.
    */
-  async watch<T>(check: (report: NodesReport) => T | undefined): Promise<T> {
+  async watch<T>(
+    check: (report: NodesReport) => T | undefined | Promise<T | undefined>,
+  ): Promise<T> {
     for (;;) {
-      const found = check(await this.report())
+      const found = await check(await this.report())
       if (found !== undefined) return found
       await pause(lookEveryMs)
     }

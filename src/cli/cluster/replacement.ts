@@ -1,7 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { MemberProgress } from '../../admin/facts.ts'
 import { CommandFailed } from '../exit-codes.ts'
+import { changeSpreadsMs } from './change-cluster.ts'
 import type { ClusterChange, ProgressListener } from './change-cluster.ts'
+import { askAll } from './find-cluster.ts'
 
 /** Two commands that have both stepped back try again at random moments within this time, ms. */
 const stepBackMs = 2_000
@@ -11,6 +13,8 @@ export class Replacement {
   readonly #change: ClusterChange
   readonly #listener: ProgressListener
   readonly #old: MemberProgress
+  /** Since when no node lists the join token, monotonic ms. */
+  #tokenMissedAt: number | null = null
 
   constructor(change: ClusterChange, listener: ProgressListener, old: MemberProgress) {
     this.#change = change
@@ -34,36 +38,56 @@ export class Replacement {
   /**
    * Waits for an active member that is not one of `before`, and that no other node has left for. Nothing says for whom
    * a node has joined. But the cluster puts drains in an order: so drain, count again, and step back if another was first.
+   * Throws CommandFailed `refused` if the join token with the id `token` ends before a node has come.
    */
-  async joined(before: readonly MemberProgress[]): Promise<MemberProgress> {
+  async joined(before: readonly MemberProgress[], token?: string): Promise<MemberProgress> {
     const { name, index, role, state } = this.#old
     for (;;) {
       let isGone = false
-      const fresh = await this.#change.watch(({ nodes }) => {
+      const fresh = await this.#change.watch(async ({ nodes }) => {
         // Its name or its address may have been needed for the new node.
         isGone = nodes.every((it) => it.index !== index)
+        const hasCome = this.#comers(before, nodes).spare !== undefined
+        if (!hasCome && token !== undefined) await this.#needToken(token, isGone)
         return this.#spare(before, nodes)
       })
       if (isGone || role === 'edge' || state !== 'active') return fresh
-      await this.#change.ask((admin) => admin.setState(name, 'draining'))
+      await this.#setState('draining')
       const nodes = await this.#change.whenDraining(name)
       if (nodes.every((it) => it.index !== index) || this.#spare(before, nodes)) return fresh
-      await this.#change.ask((admin) => admin.setState(name, 'active'))
+      await this.#setState('active')
       await pause(Math.random() * stepBackMs)
     }
+  }
+
+  async #setState(state: 'active' | 'draining'): Promise<void> {
+    const { name } = this.#old
+    const asked = this.#change.ask((admin) => admin.setState(name, state))
+    await this.#change.unlessRemoved(name, asked)
+  }
+
+  /** Makes no other token: somebody may have ended this one to keep nodes out. A node that is behind lists it late. */
+  async #needToken(id: string, isGone: boolean): Promise<void> {
+    const lists = await askAll(this.#change.nodes, (admin) => admin.tokens())
+    const known = lists.flatMap((it) => ('value' in it ? [it.value] : []))
+    const isMissed = known.length > 0 && known.flat().every((it) => it.id !== id)
+    const now = performance.now()
+    this.#tokenMissedAt = isMissed ? (this.#tokenMissedAt ?? now) : null
+    if (now - (this.#tokenMissedAt ?? now) < changeSpreadsMs) return
+    const cure = isGone
+      ? `${this.#old.name} is removed already, so only make a new one: flotilla token new`
+      : 'Run this command again for a new one'
+    throw new CommandFailed(
+      'refused',
+      `the join token has ended before the new node came: it has expired or was revoked, or the secret was changed. ${cure}`,
+    )
   }
 
   #spare(
     before: readonly MemberProgress[],
     now: readonly MemberProgress[],
   ): MemberProgress | undefined {
-    const staying = (nodes: readonly MemberProgress[]): MemberProgress[] =>
-      nodes.filter((it) => this.#canReplace(it) && it.state !== 'draining')
-    const fresh = without(staying(now), before)
-    // An edge says that it is one only after it has joined.
-    const active = staying(before).filter((it) => it.state === 'active')
-    const left = without(active, staying(now))
-    const spare = fresh.toSorted((a, b) => Number(isFit(b)) - Number(isFit(a)))[left.length]
+    const { spare, fresh, left } = this.#comers(before, now)
     if (spare !== undefined) return this.#ifFit(spare)
     this.#listener.progress(
       fresh.length === 0
@@ -71,6 +95,18 @@ export class Replacement {
         : `waiting for another new node: ${namesOf(fresh)} came, but ${namesOf(left)} went`,
     )
     return undefined
+  }
+
+  /** Who has come and who has left. `spare`: one that has come for none of those, fit or not. */
+  #comers(before: readonly MemberProgress[], now: readonly MemberProgress[]) {
+    const staying = (nodes: readonly MemberProgress[]): MemberProgress[] =>
+      nodes.filter((it) => this.#canReplace(it) && it.state !== 'draining')
+    const fresh = without(staying(now), before)
+    // An edge says that it is one only after it has joined.
+    const active = staying(before).filter((it) => it.state === 'active')
+    const left = without(active, staying(now))
+    const spare = fresh.toSorted((a, b) => Number(isFit(b)) - Number(isFit(a)))[left.length]
+    return { spare, fresh, left }
   }
 
   /** Otherwise says what it waits for. */

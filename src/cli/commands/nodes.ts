@@ -102,15 +102,8 @@ const replaceCommand: CommandModule<object, Named & { valid: string; with: strin
       const before = (await change.report()).nodes
       const old = await change.member(argv.name)
       const replacement = new Replacement(change, line, old)
-      if (argv.with === undefined) {
-        const { join } = await newJoin(nodes, argv.valid, argv.name)
-        say('On the new machine:\n')
-        if (argv.json) say(join)
-        else printNeeded(join)
-        say(`\nIf this is interrupted: flotilla nodes replace ${argv.name} --with NEW-NODE\n`)
-      }
       const fresh = await (argv.with === undefined
-        ? replacement.joined(before)
+        ? replacement.joined(before, await showJoin(nodes, argv))
         : replacement.named(argv.with))
       line.end()
       say(`${fresh.name} is active`)
@@ -149,6 +142,19 @@ export const nodesCommand: CommandModule<object, Asked & { watch: boolean }> = {
       await new Promise((go) => setTimeout(go, watchEveryMs))
     }
   },
+}
+
+/** Prints the command for the node that is to take the place of `name`. Returns the id of its token. */
+async function showJoin(
+  nodes: readonly KnownNode[],
+  { name, valid, json }: Named & { readonly valid: string },
+): Promise<string> {
+  const { made, join } = await newJoin(nodes, valid, name)
+  say('On the new machine:\n')
+  if (json) say(join)
+  else printNeeded(join)
+  say(`\nIf this is interrupted: flotilla nodes replace ${name} --with NEW-NODE\n`)
+  return made.id
 }
 
 /** Runs a change. Progress goes to stderr, the result to stdout. */
@@ -190,6 +196,18 @@ async function removed(
 ): Promise<string> {
   const already = await removedAlready(change, name)
   if (already !== null) return already
+  const done = await change.unlessRemoved(name, takeOut(change, line, name, isDead, loseFiles))
+  return done ?? `somebody else has removed ${name}`
+}
+
+/** Null: somebody else was first. */
+async function takeOut(
+  change: ClusterChange,
+  line: ProgressLine,
+  name: string,
+  isDead: boolean,
+  loseFiles: boolean,
+): Promise<string | null> {
   const member = await change.member(name)
   if (isDead && member.up) {
     throw new CommandFailed(
@@ -203,7 +221,7 @@ async function removed(
     if (!member.up) {
       say(`${name} does not answer; if it will not come back, --dead removes it at once`)
     }
-    if ((await change.drainAndWait(name)) === 'gone') return `somebody else has removed ${name}`
+    if ((await change.drainAndWait(name)) === 'gone') return null
     line.end()
   }
   const { nodes } = await change.report()

@@ -36,7 +36,9 @@ const newCommand: CommandModule<object, Asked & { valid: string }> = {
       return
     }
     say(`valid for ${durationText(made.expiresAtMs - Date.now())}, for any number of nodes;`)
-    say(`flotilla token revoke ${made.id} ends it. It is shown this once. On the new machine:\n`)
+    say(
+      `flotilla token revoke ${made.id} ends it, and so does a new secret. It is shown this once. On the new machine:\n`,
+    )
     printNeeded(join)
   },
 }
