@@ -15,6 +15,7 @@ import type { TopicRow } from './row-facts.ts'
 /**
  * Checks that the rows of all partitions belong to one moment: whatever one of them has taken from another, that one has sent; what is
  * sent and not taken is still there; the topics in the lists of users exist; no message is beyond the end of its topic.
+ * One that is deleted, or has only messages, has no end: a restore may be bringing it back (single.ts).
  * A row that cannot be parsed proves nothing. Give it the rows of each partition in the order of their keys.
  */
 export class CutCheck {
@@ -25,8 +26,8 @@ export class CutCheck {
   readonly #waiting = new Map<string, Set<number>>()
   readonly #topics = new Set<string>()
   readonly #listed = new Set<string>()
-  /** The last message of the topic that is being read. */
-  #current = { name: '', seq: 0 }
+  /** The topic that is being read, and its last message. */
+  #current: { readonly entity: Uint8Array; seq: number } = { entity: new Uint8Array(0), seq: 0 }
   readonly #faults: string[] = []
   /** XOR of the hashes of all messages. It does not depend on their order, nor on the number of partitions. */
   readonly #digest = Buffer.alloc(32)
@@ -70,22 +71,25 @@ export class CutCheck {
   }
 
   #topicRow(row: TopicRow): void {
-    const { table, key, value } = row
+    const { entity, table, key, value } = row
+    if (Buffer.compare(entity, this.#current.entity) !== 0)
+      this.#current = { entity, seq: table === tables.messages ? Infinity : 0 }
     if (table === tables.messages) return this.#message(row)
     if (table === tables.self && key.length === 0) {
       const name = nameOf(row)
       if (kindOf(name) === 'me') return
       this.#topics.add(name)
-      this.#current = { name, seq: ifReadable(() => decodeHead(value).seq) ?? Infinity }
+      const head = ifReadable(() => decodeHead(value))
+      this.#current.seq = head?.state === 'live' ? head.seq : Infinity
     }
     if (table !== tables.list) return
     if (ifReadable(() => isLeft(value)) === false) this.#listed.add(topicFromKey(key))
   }
 
-  #message({ entity, key, value }: TopicRow): void {
-    const seq = numberFromKey(key)
-    const { name, seq: last } = this.#current
-    if (seq > last) this.#faults.push(`${name} ends at ${last} and has message ${seq}`)
+  #message(row: TopicRow): void {
+    const { entity, key, value } = row
+    const [seq, last] = [numberFromKey(key), this.#current.seq]
+    if (seq > last) this.#faults.push(`${nameOf(row)} ends at ${last} and has message ${seq}`)
     const hash = createHash('sha256').update(entity).update(key).update(value).digest()
     for (const [i, byte] of hash.entries()) this.#digest[i] = (this.#digest[i] ?? 0) ^ byte
   }

@@ -6,6 +6,7 @@ import { countRow, topicRowOf } from '../../src/backup/row-facts.ts'
 import { verifyRows } from '../../src/backup/verify.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
+import { emptyHead, encodeHead } from '../../src/chat/topic-rows.ts'
 import { fndTopic } from '../../src/ids/topic-name.ts'
 import type { Effect } from '../../src/partition/effect.ts'
 import {
@@ -84,6 +85,27 @@ describe('rows of one moment', () => {
     const group = Buffer.from(entityKey(team))
     const withoutTopic = rows.filter((row) => Buffer.compare(row.key.subarray(1, 18), group) !== 0)
     expect(faultsOf([withoutTopic])).toEqual([`a user has the topic ${team}, which is missing`])
+  })
+
+  test('messages that a restore of one topic has written so far are no fault, unless the head is lost', () => {
+    const rows = rowsOfWorld().filter((row) => topicRowOf(row)?.table !== tables.list)
+    const isOfTeam = ({ key }: Effect) => Buffer.compare(key.subarray(1, 18), entityKey(team)) === 0
+    const without = (isOut: (table: number) => boolean) =>
+      rows.filter((row) => !isOfTeam(row) || !isOut(topicRowOf(row)!.table))
+    expect(faultsOf([without((table) => table !== tables.messages)])).toEqual([])
+    expect(faultsOf([without((table) => table === tables.self)])).toContain(
+      `${team} ends at 0 and has message 1`,
+    )
+  })
+
+  test.each([
+    ['live', [`${team} ends at 4 and has message 5`]],
+    ['gone', []],
+  ] as const)('a message behind the end of a topic that is %s', (state, faults) => {
+    const key = rowKey(entityKey(team), tables.self, new Uint8Array(0))
+    const head = { key, value: encodeHead({ ...emptyHead(), state, seq: 4 }) }
+    const rows = rowsOfWorld().map((row) => (Buffer.compare(row.key, key) === 0 ? head : row))
+    expect(faultsOf([rows])).toEqual(faults)
   })
 })
 
