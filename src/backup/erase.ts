@@ -199,6 +199,13 @@ async function putRows(pages: Pages, at: Repository): Promise<WrittenChunk[]> {
   return written
 }
 
+/** The user or topic whose names or tags a message holds. Null: it holds none. */
+function whoseNames({ to, fact }: OutboxItem): string | null {
+  if (fact.kind === 'account' || fact.kind === 'secret-changed') return to
+  if (fact.kind === 'name-free' || fact.kind === 'login-level') return fact.holder
+  return fact.kind === 'tag' ? fact.target : null
+}
+
 /** What has to go out of one partition. It sees all rows first. */
 class Erasure {
   readonly #users: ReadonlySet<UserId>
@@ -333,13 +340,12 @@ class Erasure {
     return this.#has(topicFromKey(row.key, rowKeyOffset)) ? null : row
   }
 
-  /** The message must arrive, or those behind it never would. So it goes without its content. */
+  /** The message must arrive, or those behind it never would. So it goes without its content and its address, which may be a name. */
   #withoutMail(row: Effect, value: Uint8Array): Effect {
     if (readMailRow(row.key, value).kind !== 'item') return row
-    const { to, fact } = decodeOutboxItem(value)
-    if (fact.kind !== 'account' || !this.#has(fact.account.uid)) return row
+    if (!this.#has(whoseNames(decodeOutboxItem(value)))) return row
     const nothing = { kind: 'file-usage', files: 0, bytes: 0 } as const
-    return { key: row.key, value: encodeOutboxItem({ to, fact: nothing }) }
+    return { key: row.key, value: encodeOutboxItem({ to: usageOfAll, fact: nothing }) }
   }
 
   #has(name: string | null | undefined): boolean {

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { withMail } from '../../src/backup/added-mail.ts'
 import { createBackup } from '../../src/backup/create.ts'
 import { erasedIn, eraseFromAll } from '../../src/backup/erase.ts'
 import { NewPlaces } from '../../src/backup/new-places.ts'
@@ -12,6 +13,7 @@ import { Seal } from '../../src/backup/seal.ts'
 import { openStorage } from '../../src/backup/storage.ts'
 import { verifyBackup } from '../../src/backup/verify.ts'
 import { usageOfAll } from '../../src/chat/file-manifest.ts'
+import type { OutboxItem } from '../../src/chat/outcome.ts'
 import { fileIdFromBytes, filePath } from '../../src/ids/file-id.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
 import { meTopic } from '../../src/ids/topic-name.ts'
@@ -69,6 +71,24 @@ test('a new backup is searched for an erased user, also if that of a copy knows 
     const of = { ...cluster, disk, disks: [disk] }
     expect(await textOf((await backup(w, of)).id)).not.toContain('a word of Ben')
   }
+})
+
+test('names of theirs that were under way between partitions go, too', async () => {
+  const mailOf = (uid: UserId, name: string): OutboxItem[] => [
+    { to: `tag:email:${name}`, fact: { kind: 'tag', target: meTopic(uid), gone: false } },
+    { to: `nam:basic:${name}`, fact: { kind: 'name-free', holder: uid } },
+    { to: `nam:basic:${name}`, fact: { kind: 'login-level', holder: uid, level: 'auth' } },
+    { to: uid, fact: { kind: 'secret-changed', by: 's', login: name } },
+  ]
+  const cut = cutOf(people(), time.now())
+  const rows = async function* () {
+    yield withMail([], [...mailOf(ben, 'benjamin'), ...mailOf(anna, 'annabel')], 1)
+    yield* cut.rows(1)
+  }
+  const { id } = await createBackup({ ...cut, rows }, at, { version: 'test', clock: time }, quiet)
+  await eraseFromAll([ben], at)
+  expect((await textOf(id)).match(/benjamin|annabel/g)).toEqual(Array(4).fill('annabel'))
+  expect((await verifyBackup(await at.manifest(id), at, quiet)).faults).toEqual([])
 })
 
 test('who was erased is taken out of older backups, and nobody else', async () => {
