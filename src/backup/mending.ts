@@ -20,8 +20,16 @@ import type { TopicName } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Effect } from '../partition/effect.ts'
-import { entityKey, entityOf, isNameRow, rowKey, rowKeyOffset } from '../partition/rows.ts'
+import {
+  entityKey,
+  entityOf,
+  isFileRow,
+  isNameRow,
+  rowKey,
+  rowKeyOffset,
+} from '../partition/rows.ts'
 import { ChangedRows } from './changed-rows.ts'
+import { FileCounts } from './file-counts.ts'
 import type { NewPlaces } from './new-places.ts'
 import type { Repository } from './repository.ts'
 import { keyText, rowsIn } from './row-facts.ts'
@@ -51,7 +59,10 @@ export async function findMends(
     for (const chunk of chunks) {
       const rows = rowsIn(await from.get(chunk))
       entities.take(rows)
-      for (const row of rows) if (isNameRow(row.key)) mending.takeNameRow(i + 1, row)
+      for (const row of rows) {
+        if (isNameRow(row.key)) mending.takeNameRow(i + 1, row)
+        if (isFileRow(row.key)) mending.files.takeManifest(row)
+      }
     }
     entities.end()
   }
@@ -75,6 +86,7 @@ interface SeenTopic {
  * accounts about their state. An entity that cannot be parsed decides nothing.
  */
 class Mending {
+  readonly files = new FileCounts()
   readonly #partitions: number
   readonly #now: number
   readonly #users = new Map<UserId, SeenUser>()
@@ -114,17 +126,20 @@ class Mending {
     if (table === tables.carrier) this.#found.add(entity + topicFromKey(key, rowKeyOffset))
     if (table !== tables.self || value === null) return
     const holder = ifReadable(() => holderInRow(value))
-    if (holder !== undefined) this.#held.set(entity, { partition, holder })
+    if (holder === undefined) this.files.takeQuota(entity, value)
+    else this.#held.set(entity, { partition, holder })
   }
 
   /** Give it these after all rows. */
   takeMail(item: OutboxItem): void {
     const { to, fact } = item
+    this.files.takeMail(item)
     if (fact.kind === 'account' || fact.kind === 'secret-changed') this.#has(to, namesInFact(item))
   }
 
   mends(): Mends {
-    const mail = [...this.#tags(), ...this.#memberships(), ...this.#lostMembers()]
+    const files = [...this.files.names(this.#now), ...this.files.quotas(this.#users.keys())]
+    const mail = [...files, ...this.#tags(), ...this.#memberships(), ...this.#lostMembers()]
     return { ...this.#names(), mail }
   }
 
@@ -134,6 +149,7 @@ class Mending {
     const { state, erased, tags } = account
     const list = [...record.list].flatMap(([topic, { left }]) => (left > 0 ? [] : topic)).join(' ')
     this.#users.set(uid, { state, ...(erased && { erased }), list })
+    this.files.takeNames(account)
     for (const [name, held] of claimsOf(uid, account, record)) this.#claims.set(name, held)
     for (const tag of tags) this.#tagged.push([tag, uid as string as TopicName])
   }
@@ -142,6 +158,8 @@ class Mending {
     if (!s.live) return
     const { owner, suspended, tags, epoch = 0 } = s.description
     const topic = { name: s.name, suspended, owner }
+    const { attachments, scheduled } = s.rare
+    this.files.takeNames(s.description, [...attachments.all(), ...scheduled.files()])
     for (const member of s.members.all()) {
       if (!member.subscribed || isNobody(s, member)) continue
       const topics = this.#memberOf.get(member.uid) ?? []

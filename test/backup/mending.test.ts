@@ -10,10 +10,13 @@ import { verifyBackup } from '../../src/backup/verify.ts'
 import type { AccountFacts } from '../../src/chat/admin-views.ts'
 import type { EntityRequest } from '../../src/chat/ask.ts'
 import type { Row } from '../../src/chat/entity.ts'
+import { usageOf, usageOfAll } from '../../src/chat/file-manifest.ts'
 import type { OutboxItem } from '../../src/chat/outcome.ts'
 import { ifReadable } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
+import { fileIdFromBytes, fileUrl } from '../../src/ids/file-id.ts'
+import type { FileId } from '../../src/ids/file-id.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
@@ -295,4 +298,64 @@ test.each([ben, team])('%s, which cannot be parsed, does not count as lost', asy
   const [id, row] = [...w.rows.get(name)!].find(([, { key }]) => key.length === 0)!
   w.rows.get(name)!.set(id, { ...row, value: row.value.subarray(0, 1) })
   expect((await restored(w)).mends).toMatchObject({ rows: [], mail: [] })
+})
+
+function upload(w: World, uid: UserId, size: number): FileId {
+  const id = fileIdFromBytes(new Uint8Array(16).fill(size), 0)
+  w.ask(id, { kind: 'file-begin', uid })
+  w.ask(id, { kind: 'file-commit', file: { size, type: 'a/b', hash: 'ff', at: 1 } })
+  return id
+}
+
+const isSwept = (w: World, file: FileId) => w.ask(file, { kind: 'file-sweep', graceMs: -Infinity })
+const quotas = (w: World) =>
+  [usageOfAll, usageOf(anna), usageOf(ben)].map((it) => w.ask(it, { kind: 'file-usage' }))
+const usage = (files: number, bytes: number) => ({ files, bytes })
+
+describe.each([1, 4, 64])('files in %i partitions', (count) => {
+  test('one that has not heard what names it stays until that goes, and does not become public', async () => {
+    const w = town()
+    const files = [1, 2, 3, 4].map((size) => upload(w, ben, size))
+    const [sent, waiting, shown, listed] = files as [FileId, FileId, FileId, FileId]
+    const message = { head: null, content: '"x"', files: [waiting], at: w.now + 60_000 }
+    const idempotencyKey = { key: 'ab'.repeat(8), request: 1 }
+    setBack(w, files, () => {
+      w.run(ben, team, pub('look', { files: [sent] }))
+      w.ask(team, { kind: 'schedule', uid: ben, ...message, idempotencyKey })
+      w.run(anna, team, { kind: 'set', desc: { public: { photo: fileUrl(shown, 'png') } } })
+      w.run(ben, ben, { kind: 'set', desc: { public: { fn: 'B' } }, files: [listed] })
+    })
+    const { back } = await restored(w, count)
+    expect(files.filter((file) => isSwept(back, file))).toEqual([])
+    expect(back.ask(shown, { kind: 'file-find' })).toMatchObject({ shown: false })
+    for (const uid of [ben, anna]) back.ask(uid, { kind: 'close', admin })
+    expect(files.filter((file) => isSwept(back, file))).toEqual(files)
+  })
+
+  test('quotas count those that are left', async () => {
+    const w = town()
+    upload(w, anna, 1)
+    const { back } = await restored(lose(w, upload(w, ben, 2), usageOf(anna)), count)
+    expect(quotas(back)).toEqual([usage(1, 1), usage(1, 1), usage(0, 0)])
+  })
+})
+
+test('what is under way to a file or a quota is not told twice', async () => {
+  const w = town()
+  w.late.add(usageOfAll).add(usageOf(ben))
+  const file = upload(w, ben, 1)
+  w.late.add(file)
+  w.run(ben, team, pub('look', { files: [file] }))
+  expect(w.waiting).toHaveLength(3)
+  expect((await restored(w, 4, w.waiting)).mends.mail).toEqual([])
+})
+
+test('a deleted file is not brought back by what else names it', async () => {
+  const w = town()
+  const file = upload(w, ben, 1)
+  for (const files of [[file], []])
+    w.run(ben, ben, { kind: 'set', desc: { public: { fn: 'B' } }, files })
+  setBack(w, [file], () => w.run(anna, team, pub('look', { files: [file] })))
+  w.now += 1_000
+  expect(isSwept((await restored(w)).back, file)).toBe(true)
 })
