@@ -37,7 +37,7 @@ const quietMs = 5_000
 export async function playDrawn(
   tell: Tell,
   seed: number,
-  { isSkewed = false, isMortal = false } = {},
+  { isSkewed = false, isMortal = false, rounds = 8 } = {},
 ): Promise<readonly string[]> {
   const dice = new Dice(seed)
   const aheadMs = isSkewed ? skews(new Dice(-seed)) : []
@@ -48,7 +48,7 @@ export async function playDrawn(
   const deathsPercent = isMortal ? dice.pick([4, 8, 20]) : 0
   /** After a death apps come back: so many of the next moves are theirs. */
   let returns = 0
-  for (let round = 0; round < 8; round++) {
+  for (let round = 0; round < rounds; round++) {
     const steps: string[] = []
     for (let left = 6 + dice.below(20); left > 0; left--) {
       const [name, play] = dice.pick(
