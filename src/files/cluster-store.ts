@@ -175,12 +175,15 @@ export class ClusterStore implements FileStore {
       if (await this.#isLost(file, partition)) missing.lost.add(file)
     }
     const failures: unknown[] = []
-    for (const file of here) {
-      if (isKeeper && known.has(file)) continue
-      if (await this.#isNeeded(file, isKeeper)) continue
+    const removeIfNeedless = async (file: FileId): Promise<void> => {
+      if (await this.#isNeeded(file, isKeeper)) return
       await this.#deps.copies.remove(file).catch((error: unknown) => failures.push(error))
       this.#toReplace.delete(file)
       this.#lastResorts.delete(file)
+    }
+    for (const file of here) {
+      if (!isKeeper) await this.#deps.links.whileLeaving(file, () => removeIfNeedless(file))
+      else if (!known.has(file)) await removeIfNeedless(file)
     }
     if (missing.count === 0) this.#missing.delete(partition)
     else this.#missing.set(partition, missing)
@@ -303,19 +306,26 @@ export class ClusterStore implements FileStore {
   async #isNeeded(file: FileId, isKeeper: boolean): Promise<boolean> {
     const found = await this.#deps.ask(file, { kind: 'file-find' })
     if (found === null) return false
-    if (isKeeper || !isFound(found) || this.#keepersOf(file).length === 0) return true
-    for (const node of this.#keepersOf(file)) {
+    // The table may have given the partition back since the visit began.
+    const keepers = this.#keepersOf(file)
+    if (isKeeper || keepers.includes(this.#deps.self)) return true
+    if (!isFound(found) || keepers.length === 0) return true
+    for (const node of keepers) {
       if ((await this.#deps.links.has(node, file)) !== true) return true
     }
-    return !(await this.#isIntactAtKeeper(file, found.file))
+    return !(await this.#isIntactAtAny(keepers, file, found.file))
   }
 
   /** Reads the file from one keeper after the other. That makes each notice its damage, and fetch the copy of this node. */
-  async #isIntactAtKeeper(file: FileId, facts: FileFacts): Promise<boolean> {
+  async #isIntactAtAny(
+    keepers: readonly NodeIndex[],
+    file: FileId,
+    facts: FileFacts,
+  ): Promise<boolean> {
     const { clock, logger } = this.#deps
     const damage = this.#lastResorts.get(file) ?? { since: clock.monotonic(), nextTry: -Infinity }
     if (clock.monotonic() < damage.nextTry) return false
-    for (const node of this.#keepersOf(file)) {
+    for (const node of keepers) {
       if (await this.#isIntactAt(node, file, facts)) return true
     }
     logger.warn(

@@ -84,6 +84,7 @@ export class CopyLinks {
   readonly #looks = new Places(maxLooks)
   readonly #lines = new Map<NodeIndex, Line>()
   readonly #awaited = new Map<number, Awaited>()
+  readonly #leaving = new Set<FileId>()
   #early = 0
   /** Of parts. One that the last run of this node asked for may still come, so each run has numbers of its own. */
   #lastNumber: number
@@ -127,6 +128,12 @@ export class CopyLinks {
   async has(node: NodeIndex, file: FileId): Promise<boolean | undefined> {
     const answer = await this.#ask(node, [file, 0, 0, 0])
     return typeof answer === 'boolean' ? answer : undefined
+  }
+
+  /** While `work` may give up the copy of this node, nobody is told that it is here: they might give up theirs for it. */
+  async whileLeaving(file: FileId, work: () => Promise<void>): Promise<void> {
+    this.#leaving.add(file)
+    await work().finally(() => this.#leaving.delete(file))
   }
 
   /**
@@ -184,7 +191,8 @@ export class CopyLinks {
     })
   }
 
-  async #serve(from: NodeIndex, [file, n, low, high, isPaced]: Question): Promise<boolean> {
+  async #serve(from: NodeIndex, [file, n, low, high, isPaced]: Question): Promise<boolean | null> {
+    if (n === 0 && this.#leaving.has(file)) return null
     const { clock, copies } = this.#deps
     const until = clock.monotonic() + partWaitMs
     const withCopy = async (use: (reader: CopyReader) => unknown): Promise<boolean> => {
