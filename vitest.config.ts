@@ -17,7 +17,7 @@ const inMemory = [
   // Those that are left out here start processes, or replace modules, timers or globals.
   'test/backup/!(create-faults|cut|failed-reads|format|lost-files|slow-file|storage).test.ts',
   'test/client/!(slow-line).test.ts',
-  'test/files/!(bucket-pace|drawn|s3|failing-disk|many-copies).test.ts',
+  'test/files/!(bucket-pace|bucket-rounds|drawn|s3|failing-disk|many-copies).test.ts',
   'test/jepsen-lite/*-{checker,checkers,property}.test.ts',
 ]
 

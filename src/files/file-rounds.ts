@@ -16,6 +16,7 @@ export interface FileRoundsDeps {
   partitions(): Iterable<GroupId>
   /** True if some work could not be done at once. */
   isBehind(): boolean
+  /** Also those of files that were taken down. */
   manifests(partition: GroupId): AsyncIterable<readonly [FileId, Manifest]>
   /** Index of the last log entry of the partition that this node has applied. Undefined: it is not a replica. */
   applied(partition: GroupId): number | undefined
@@ -180,6 +181,7 @@ export class FileRounds {
     const checked = this.#deps.checks.due(partition)
     const known = new Map<FileId, FileFacts>()
     const due = new Map<FileId, Manifest>()
+    const takenDown: FileId[] = []
     const last = this.#lastVisits.get(partition)
     const applied = this.#deps.applied(partition)
     const isStillEmpty = last?.files === 0 && applied !== undefined && applied === last.applied
@@ -188,13 +190,17 @@ export class FileRounds {
     const visit = { at, firstAt, applied, files: 0, hasUnused: false }
     for await (const [file, manifest] of isStillEmpty ? [] : this.#deps.manifests(partition)) {
       visit.files++
+      if (manifest.isTakenDown === true) {
+        takenDown.push(file)
+        continue
+      }
       visit.hasUnused ||= isFileUnused(manifest)
       const isDue = maySweep && isFileDue(manifest, clock.now(), graceMs)
       if (isDue && clock.isInDoubt !== true) due.set(file, manifest)
-      else if (manifest.file !== undefined) known.set(file, manifest.file)
+      if (manifest.file !== undefined) known.set(file, manifest.file)
     }
     // A restore fills an empty partition and its outboxes without a new term.
-    if (visit.files === 0) this.#owned.delete(partition)
+    if (visit.files === takenDown.length) this.#owned.delete(partition)
     const swept: FileId[] = []
     const heardUntil = due.size > 0 ? await this.#deps.guard.heardUntil(this.#newsMs) : -Infinity
     for (const [file, manifest] of due) {
@@ -202,7 +208,8 @@ export class FileRounds {
       if ((await this.#deps.ask(file, { kind: 'file-sweep', graceMs })) === true) swept.push(file)
     }
     this.#swept.add(swept.length)
-    await store.tend(partition, known, isOwner, swept)
+    for (const file of swept) known.delete(file)
+    await store.tend(partition, known, isOwner, [...swept, ...takenDown])
     this.#lastVisits.set(partition, visit)
     checked?.()
     return visit.files > 0

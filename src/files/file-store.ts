@@ -49,14 +49,14 @@ export interface FileStore {
   read(file: FileId, facts: FileFacts, from: number, to: number): AsyncIterable<Uint8Array>
   /**
    * Makes what is stored match the manifests of a partition. `known`: the manifests that this node
-   * has. `isOwner`: this node leads the partition, and does what only one node must do. `swept`: files whose manifests
-   * have just been removed.
+   * has. `isOwner`: this node leads the partition, and does what only one node must do. `ended`: files whose manifests
+   * have just been removed, and all that were ever taken down.
    */
   tend(
     partition: GroupId,
     known: ReadonlyMap<FileId, FileFacts>,
     isOwner: boolean,
-    swept: readonly FileId[],
+    ended: readonly FileId[],
   ): Promise<void>
   /** Partitions that are placed elsewhere, while copies of their files are still here. */
   readonly left: readonly GroupId[]

@@ -109,7 +109,7 @@ export class Files implements ClientFiles {
       store: this.#store,
       partitions: () => new Set([...deps.held(), ...copies.partitions]),
       isBehind: () => this.#store.isBehind,
-      manifests,
+      manifests: (partition) => fileManifests(partition, deps.rows, true),
       graceMs: deps.limits.graceMs,
     })
     this.routes = [

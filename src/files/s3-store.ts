@@ -17,8 +17,6 @@ const partBytes = 8 * 1024 * 1024
 const atOnce = 16
 /** Listing a bucket costs money. Objects that nobody knows, which broken uploads leave, are looked for this often, ms. */
 const listEveryMs = 6 * 3_600_000
-/** A partition that could not be tended is tried again much sooner than this, ms. Above: it has left this node, and is no problem here. */
-const untendedMs = 30 * 60_000
 
 /** Lost files that one line of the log names. Above: it only counts them. */
 const maxLogged = 100
@@ -38,6 +36,8 @@ export interface S3StoreDeps {
   /** Tests may have less. */
   readonly patience?: BucketPatience
   partitionOf(file: FileId): GroupId
+  /** Partitions whose rows this node has. */
+  held(): readonly GroupId[]
   ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined>
   readonly clock: Clock
   readonly logger: Logger
@@ -50,6 +50,8 @@ interface Looked {
   readonly files: ReadonlySet<FileId>
   /** Those of them that the bucket did not list. */
   readonly lost: readonly FileId[]
+  /** Files that had ended. Their objects are gone, or among the strays. */
+  readonly ended: ReadonlySet<FileId>
   /** Objects that may have no manifest, and are still to be removed. */
   readonly strays: Set<FileId>
 }
@@ -68,7 +70,7 @@ export class S3Store implements FileStore {
   #owned: Promise<void> | null = null
   readonly #looked = new Map<GroupId, Looked>()
   /** Why partitions could not be tended. Other requests may succeed all the while: a key may read, and not list or delete. */
-  readonly #untended = new Map<GroupId, { readonly why: string; readonly at: number }>()
+  readonly #untended = new Map<GroupId, string>()
 
   constructor(deps: S3StoreDeps) {
     this.#deps = deps
@@ -78,16 +80,20 @@ export class S3Store implements FileStore {
   }
 
   get problem(): string {
-    const since = this.#deps.clock.monotonic() - untendedMs
-    const untended = [...this.#untended.values()].find(({ at }) => at > since)?.why
+    const [untended] = this.#stillHere(this.#untended)
     return this.#refusal || this.#bucket.failure || untended || this.#loss
   }
 
   get #loss(): string {
-    const lost = [...this.#looked.values()].flatMap((it) => it.lost)
+    const lost = this.#stillHere(this.#looked).flatMap((it) => it.lost)
     const [first] = lost
     if (first === undefined) return ''
     return `the bucket ${this.#deps.settings.endpoint} lacks files: ${lost.length}, first ${first} (the object ${this.#keyOf(first)}). If file-s3 named another bucket before, copy all objects of that one into this. Else put the object back, or delete the message or picture that names the file`
+  }
+
+  /** A partition that has moved away may never be tended here again. */
+  #stillHere<T>(all: ReadonlyMap<GroupId, T>): T[] {
+    return this.#deps.held().flatMap((partition) => all.get(partition) ?? [])
   }
 
   begin(): null {
@@ -137,15 +143,14 @@ export class S3Store implements FileStore {
     partition: GroupId,
     known: ReadonlyMap<FileId, FileFacts>,
     isOwner: boolean,
-    swept: readonly FileId[],
+    ended: readonly FileId[],
   ): Promise<void> {
     try {
-      if (isOwner) await this.#compare(partition, known, swept)
+      if (isOwner) await this.#compare(partition, known, ended)
       else this.#looked.delete(partition)
       this.#untended.delete(partition)
     } catch (error) {
-      const at = this.#deps.clock.monotonic()
-      if (error instanceof BucketFailed) this.#untended.set(partition, { why: error.message, at })
+      if (error instanceof BucketFailed) this.#untended.set(partition, error.message)
       throw error
     }
   }
@@ -153,7 +158,7 @@ export class S3Store implements FileStore {
   async #compare(
     partition: GroupId,
     known: ReadonlyMap<FileId, FileFacts>,
-    swept: readonly FileId[],
+    ended: readonly FileId[],
   ): Promise<void> {
     const before = this.#looked.get(partition)
     const now = this.#deps.clock.monotonic()
@@ -162,24 +167,28 @@ export class S3Store implements FileStore {
       before === undefined || now - before.at > listEveryMs || (await this.#isBack(before.lost[0]))
     const suspects = isDue ? await this.#list(partition) : before.files
     const earlier = before?.strays ?? new Set()
-    const fresh = [...suspects, ...swept].filter((file) => !known.has(file) && !earlier.has(file))
+    const news = isDue ? [] : ended.filter((file) => !before.ended.has(file))
+    const fresh = [...suspects, ...news].filter((file) => !known.has(file) && !earlier.has(file))
     const strays = new Set([...fresh, ...earlier])
     // An object is stored before its manifest is committed. Nobody asks the bucket for an empty file.
     const absent = isDue ? [...known.keys()].filter((file) => !suspects.has(file)) : before.lost
     const lost = absent.filter((file) => (known.get(file)?.size ?? 0) > 0)
     const at = isDue ? now : before.at
-    this.#looked.set(partition, { at, files: new Set(known.keys()), lost, strays })
+    const files = new Set(known.keys())
+    this.#looked.set(partition, { at, files, lost, ended: new Set(ended), strays })
     if (isDue && lost.length > 0) {
       this.#deps.logger.warn({ partition, files: lost.slice(0, maxLogged) }, this.#loss)
     }
     await this.#removeAll(strays)
   }
 
-  /** Ends at the first failure, because the bucket may be down. That object goes last next time: it may be locked for good. */
+  /** Ends at the first failure, because the bucket or the owner may be down. That object goes last next time: it may be locked for good. */
   async #removeAll(strays: Set<FileId>): Promise<void> {
     for (const file of strays) {
       strays.delete(file)
-      if ((await this.#deps.ask(file, { kind: 'file-find' })) !== null) continue
+      const found = await this.#deps.ask(file, { kind: 'file-find' })
+      if (found === undefined) return void strays.add(file)
+      if (found !== null) continue
       await this.#bucket.remove(this.#keyOf(file)).catch((error: unknown) => {
         strays.add(file)
         throw error

@@ -14,11 +14,12 @@ const pageRows = 1_000
 /**
  * The manifests of a partition's files as this replica has applied them, in the order of their ids.
  * One that cannot be parsed is left out. Its file stays: nothing is removed unless the owner says that it is gone.
- * What is taken down is no file any more.
+ * What is taken down is no file any more, and comes only `withTakenDown`.
  */
 export async function* fileManifests(
   partition: GroupId,
   store: Store,
+  withTakenDown = false,
 ): AsyncGenerator<readonly [FileId, Manifest]> {
   const prefix = groupPrefix(partition)
   const lt = Buffer.concat([prefix, fileRange.lt])
@@ -27,7 +28,7 @@ export async function* fileManifests(
     const rows = await store.range({ gte, lt, limit: pageRows })
     for (const [key, value] of rows) {
       const manifest = ifReadable(() => decodeManifest(value))
-      if (manifest === undefined || manifest.isTakenDown === true) continue
+      if (manifest === undefined || (manifest.isTakenDown === true && !withTakenDown)) continue
       yield [fileIdFromBytes(key, prefix.length + 2), manifest]
     }
     const last = rows.at(-1)

@@ -61,6 +61,7 @@ export function storeOf(
     clusterId: 'us',
     incarnations: () => disks,
     partitionOf: () => 1,
+    held: () => [1],
     ask,
     clock: { now: Date.now, monotonic: () => 1 },
     logger,
