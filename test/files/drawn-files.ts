@@ -21,17 +21,7 @@ import { account } from '../topic/world.ts'
 import type { World } from '../topic/world.ts'
 import { Ledger } from './drawn-ledger.ts'
 import type { Use } from './drawn-ledger.ts'
-import { FileNodes } from './drawn-nodes.ts'
-
-const nodes = [1, 2, 3]
-const graceMs = 15_000
-const limits = {
-  maxFileBytes: 1_000,
-  userQuotaBytes: 400,
-  clusterQuotaBytes: 1_000,
-  graceMs,
-  takesStrangers: false,
-}
+import { FileNodes, graceMs, nodes } from './drawn-nodes.ts'
 
 /** An upload that was answered. */
 interface Upload {
@@ -48,10 +38,10 @@ interface Upload {
  * all that, operators delete files and erase users, the keepers change, and the rounds collect what is left.
  */
 export class DrawnFiles implements Story {
+  readonly ledger: Ledger
   readonly #world: World
   readonly #dice: Dice
   readonly #nodes: FileNodes
-  readonly #ledger: Ledger
   readonly #uids: UserId[]
   readonly #everybody: UserId[]
   /** The first user owns the first, and the second the second. */
@@ -62,13 +52,13 @@ export class DrawnFiles implements Story {
   #count = 0
   #aheadMs = 0
 
-  constructor(world: World, dice: Dice, uids: UserId[]) {
+  constructor(world: World, dice: Dice, uids: UserId[], keeping = new FileNodes(world)) {
     this.#world = world
     this.#dice = dice
     this.#uids = uids
     this.#everybody = [...uids]
-    this.#nodes = new FileNodes(world, limits)
-    this.#ledger = new Ledger(world, graceMs)
+    this.#nodes = keeping.start()
+    this.ledger = new Ledger(world, graceMs)
     world.time.now = () => world.time.monotonic() + this.#aheadMs
   }
 
@@ -84,7 +74,7 @@ export class DrawnFiles implements Story {
     const dice = this.#dice
     const [uid, node] = [dice.pick(this.#uids), dice.pick(nodes)]
     if (this.#uploads.length === 0 || dice.chance(15))
-      return [[`${uid} uploads at ${node}`, () => void this.#upload(uid, node)]]
+      return [[`${uid} uploads at ${node}`, () => void this.upload(uid, node)]]
     const upload = dice.pick(this.#uploads.slice(-3))
     if (dice.chance(8)) return [[`somebody signs up at ${node}`, () => void this.#signUp(node)]]
     if (dice.chance(15)) return this.#operating(upload, node)
@@ -119,7 +109,7 @@ export class DrawnFiles implements Story {
       act(
         `shows ${file}`,
         card,
-        show(this.#ledger.urlFor({ file, uid, by }), by === 'listed' ? [file] : []),
+        show(this.ledger.urlFor({ file, uid, by }), by === 'listed' ? [file] : []),
       ),
       act('shows nothing', card, show('none', [])),
       act(`deletes from ${delseq[0]!.low}`, topic, remove, owner),
@@ -130,7 +120,7 @@ export class DrawnFiles implements Story {
   #message(uid: UserId, file: FileId): PubCommand {
     const hash = ++this.#count
     const idempotencyKey = { key: `${hash}`.padStart(16, '0'), request: 1 }
-    const content = JSON.stringify(this.#ledger.urlFor({ file, uid, by: 'message' }))
+    const content = JSON.stringify(this.ledger.urlFor({ file, uid, by: 'message' }))
     const keys = { producer: '', n: 0, hash, idempotencyKey }
     return { kind: 'pub', ...keys, head: null, content, files: [file], noecho: true }
   }
@@ -140,7 +130,7 @@ export class DrawnFiles implements Story {
     const [world, dice] = [this.#world, this.#dice]
     const at = dice.below(2)
     const [owner, from, to] = [this.#uids[at]!, this.#groups[at]!, this.#groups[1 - at]!]
-    const unused = this.#uploads.findLast((it) => this.#ledger.everUsesOf(it.file).length === 0)
+    const unused = this.#uploads.findLast((it) => this.ledger.everUsesOf(it.file).length === 0)
     const upload = unused ?? this.#uploads.at(-1)!
     const [file, uploader] = [upload.file, upload.uid || uid]
     const step = (by: UserId, topic: TopicName, command: Command, ms = 0): Promise<void> => {
@@ -161,7 +151,7 @@ export class DrawnFiles implements Story {
     return [
       [`${uid} forwards ${file} to ${to}, and ${from} is emptied`, forward],
       [`${file} is sent to ${from} at the end of its grace time`, sendLate],
-      [`${uid} uploads at ${node}`, () => void this.#upload(uid, node)],
+      [`${uid} uploads at ${node}`, () => void this.upload(uid, node)],
     ]
   }
 
@@ -177,7 +167,7 @@ export class DrawnFiles implements Story {
       const isLate = dice.chance(50)
       if (isLate) this.#nodes.holdCommits(3_000)
       else this.#nodes.stall(dice.pick([0, 1_500]))
-      void this.#upload(uid, dice.pick(nodes))
+      void this.upload(uid, dice.pick(nodes))
       await pass(this.#world, isLate ? 500 : 0)
       give((by) => this.#erase(by, uid))()
       if (isLate) await pass(this.#world, 2_000)
@@ -193,12 +183,12 @@ export class DrawnFiles implements Story {
     return [
       [`delete ${file} at ${node}`, give((by) => this.#takeDown(by, file))],
       ['the disks are slow', () => this.#nodes.stall(1_500)],
-      [`${id} moves to ${keepers.join('+')}`, () => (this.#nodes.keepers[id] = keepers)],
+      this.#nodes.move(id, keepers),
       [`the clocks go on by ${ms}`, () => (this.#aheadMs += ms)],
     ]
   }
 
-  async #upload(uid: UserId | '', node: number): Promise<FileId | undefined> {
+  async upload(uid: UserId | '', node: number): Promise<FileId | undefined> {
     const content = `file ${++this.#count}`.padEnd(20 + this.#dice.below(100))
     const body = Readable.from([Buffer.from(content)])
     const sent = { body, size: content.length, address: '', type: 'text/plain' }
@@ -213,12 +203,12 @@ export class DrawnFiles implements Story {
 
   /** With an avatar, and at times under a name that is taken. */
   async #signUp(node: number): Promise<void> {
-    const file = await this.#upload('', node)
+    const file = await this.upload('', node)
     if (file === undefined) return
     const { hub, clock } = this.#world.node(node)
     const uid = userIdFromBigInt(BigInt(5_000 + ++this.#count))
     const login = this.#dice.pick(['user0', `new${this.#count}`, `new${this.#count}`])
-    const photo = this.#ledger.urlFor({ file, uid, by: 'listed' })
+    const photo = this.ledger.urlFor({ file, uid, by: 'listed' })
     const fields = { uid, login, at: clock.now(), tags: [], public: { photo }, files: [file] }
     const made = { ...fields, level: 'auth', defacs: newUserDefaults } as const
     const create = { kind: 'login-create', account: made, secret: '', key: uid } as const
@@ -285,12 +275,12 @@ export class DrawnFiles implements Story {
       await whenDone(world, Promise.all(uids.map((it) => this.#act(it, group, { kind: 'sub' }))))
     }
     await whenDone(world, this.#act(uids[0]!, this.#topics[2]!, { kind: 'sub' }))
-    await whenDone(world, this.#upload(this.#dice.pick(uids), 1))
+    await whenDone(world, this.upload(this.#dice.pick(uids), 1))
     return this
   }
 
   async wrongs(): Promise<string[]> {
-    const [world, ledger] = [this.#world, this.#ledger]
+    const [world, ledger] = [this.#world, this.ledger]
     for (const [uid, state] of this.#erasures)
       if (state === 'begun')
         await whenDone(world, this.#erase(new Operator(world, 1), uid as UserId))
@@ -314,13 +304,15 @@ export class DrawnFiles implements Story {
   }
 
   async #wrongsOf({ file, uid, content, takenDown }: Upload): Promise<string[]> {
-    const ledger = this.#ledger
+    const ledger = this.ledger
     const node = this.#dice.pick(nodes)
-    const [got, isPublic] = await Promise.all([this.#fetch(file, node), this.#isPublic(file, node)])
+    const fetched = nodes.map((it) => this.#fetch(file, it).catch(String))
+    const [isPublic, ...all] = await Promise.all([this.#isPublic(file, node), ...fetched])
+    const got = all[node - 1]
     const [uses, ever] = [ledger.usesOf(file), ledger.everUsesOf(file)]
     const manifest = ledger.manifests.get(file)
     const found: string[] = []
-    if (got !== content && got !== 'not-found') found.push(`gives ${got}`)
+    for (const it of all) if (it !== content && it !== 'not-found') found.push(`gives ${it}`)
     if (got !== content && takenDown === undefined && uses.some((it) => it.isOwed))
       found.push(`is named, and ${manifest === undefined ? 'swept' : 'hidden'}`)
     if (got === content && takenDown === 'done') found.push('was taken down, and is served')
@@ -364,7 +356,7 @@ export class DrawnFiles implements Story {
     const found: string[] = []
     for (const uid of [null, ...this.#everybody]) {
       const truth = () => {
-        const own = [...this.#ledger.manifests.values()].filter((it) => !uid || it.uid === uid)
+        const own = [...this.ledger.manifests.values()].filter((it) => !uid || it.uid === uid)
         const sizes = own.flatMap((it) => it.file?.size ?? [])
         return `${sizes.length} ${sizes.reduce((sum, it) => sum + it, 0)}`
       }
@@ -381,17 +373,10 @@ export class DrawnFiles implements Story {
 
   /** All grace times are over, and the rounds have come by. */
   #leftOvers(): string[] {
-    const found: string[] = []
-    let copies = 0
-    for (const [file, { isTakenDown, isDeleted }] of this.#ledger.manifests) {
-      if (isTakenDown === true) continue
-      const holders = this.#nodes.holders(file)
-      copies += holders.length
-      if (this.#ledger.usesOf(file).length === 0 || isDeleted === true) found.push(`${file} stays`)
-      if (holders.join() !== this.#nodes.keepers[this.#world.groupOf(file).id]!.join())
-        found.push(`${file} is on ${holders.join('+')}`)
-    }
-    const stored = nodes.flatMap((node) => this.#nodes.onDisk(node))
-    return stored.length === copies ? found : [...found, `the disks have ${stored.join()}`]
+    const ledger = this.ledger
+    const kept = [...ledger.manifests].filter(([, it]) => it.isTakenDown !== true)
+    const unused = kept.filter(([file, it]) => ledger.usesOf(file).length === 0 || it.isDeleted)
+    const files = kept.map(([file]) => file)
+    return [...unused.map(([file]) => `${file} stays`), ...this.#nodes.wrongCopies(files, ledger)]
   }
 }

@@ -1,13 +1,24 @@
 import { Copies } from '../../src/files/copies.ts'
 import { Files } from '../../src/files/files.ts'
-import type { FileLimits } from '../../src/files/upload.ts'
+import type { FilesDeps } from '../../src/files/files.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
 import type { BulkSink } from '../../src/peer/bulk-port.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
+import type { Move } from '../topic/drawn-links.ts'
 import { promisesGoOn } from '../topic/operator.ts'
 import type { World, WorldNode } from '../topic/world.ts'
+import type { Ledger } from './drawn-ledger.ts'
 import { disks, syncs } from './memory-disks.ts'
 
+export const nodes = [1, 2, 3]
+export const graceMs = 15_000
+const limits = {
+  maxFileBytes: 1_000,
+  userQuotaBytes: 400,
+  clusterQuotaBytes: 1_000,
+  graceMs,
+  takesStrangers: false,
+}
 const pauses = { roundMs: 1_000, soonMs: 500, partitionMs: 1 }
 
 /** Gives each node of a world the whole room `files`. Its disk is in memory, and what it sends shares the links of the topics. */
@@ -15,7 +26,6 @@ export class FileNodes {
   /** By partition. */
   readonly keepers: (readonly number[])[]
   readonly #world: World
-  readonly #limits: FileLimits
   /** Missing while a node starts. */
   readonly #files = new Map<WorldNode, Files>()
   readonly #roots = new Map<number, string>()
@@ -27,17 +37,54 @@ export class FileNodes {
   readonly #down = new Set<string>()
   #commitsGo: Promise<void> = Promise.resolve()
 
-  constructor(world: World, limits: FileLimits) {
+  constructor(world: World) {
     this.#world = world
-    this.#limits = limits
     this.keepers = world.groups.map(() => [1, 2, 3])
     disks.clear()
     syncs.ended = Promise.resolve()
     // Streams go on only when all promises have.
     const settle = world.settle.bind(world)
     world.settle = (ms) => settle(ms).then(promisesGoOn)
-    for (const node of world.nodes) void this.#start(node)
-    world.onRestart.push((node) => void this.#start(node))
+  }
+
+  start(): this {
+    for (const node of this.#world.nodes) void this.#start(node)
+    this.#world.onRestart.push((node) => void this.#start(node))
+    return this
+  }
+
+  /** The move by which a partition gets these keepers. */
+  move(id: number, keepers: readonly number[]): Move {
+    return [`${id} moves to ${keepers.join('+')}`, () => (this.keepers[id] = keepers)]
+  }
+
+  /** All grace times are over, and the rounds have come by. `kept`: the files that have manifests. */
+  wrongCopies(kept: readonly FileId[], _ledger: Ledger): string[] {
+    const found = kept.flatMap((file) => {
+      const [holders, keepers] = [this.holders(file), this.keepers[this.#world.groupOf(file).id]!]
+      return holders.join() === keepers.join() ? [] : [`${file} is on ${holders.join('+')}`]
+    })
+    const stored = nodes.flatMap((node) => this.onDisk(node))
+    const copies = kept.flatMap((file) => this.holders(file))
+    return stored.length === copies.length ? found : [...found, `the disks have ${stored.join()}`]
+  }
+
+  /** What a node gets instead of the usual. `isOver`: this run of its room has ended. */
+  protected changed(
+    _node: WorldNode,
+    _usual: FilesDeps,
+    _isOver: () => boolean,
+  ): Partial<FilesDeps> {
+    return {}
+  }
+
+  /** The room begins anew with an empty disk, while the topics of the node go on. */
+  protected wipe(index: number): void {
+    const node = this.#world.node(index)
+    disks.delete(this.#roots.get(index)!)
+    this.#files.get(node)?.close()
+    this.#files.delete(node)
+    void this.#open(node)
   }
 
   at(node: number): Files | undefined {
@@ -63,17 +110,21 @@ export class FileNodes {
     return [1, 2, 3].filter((node) => this.onDisk(node).some((it) => it.endsWith(file.slice(4))))
   }
 
-  async #start(node: WorldNode): Promise<void> {
+  #start(node: WorldNode): Promise<void> {
+    this.#overhear(node)
+    return this.#open(node)
+  }
+
+  async #open(node: WorldNode): Promise<void> {
     const [world, { index: self, hub, clock, timers }] = [this.#world, node]
-    const [before, root] = [this.#roots.get(self) ?? '', `run${world.starts}-${self}`]
+    const [before, root] = [this.#roots.get(self) ?? '', `run${++world.starts}`]
     disks.set(root, new Map(disks.get(before)))
     disks.delete(before)
     this.#roots.set(self, root)
-    this.#overhear(node)
     const others = [1, 2, 3].filter((it) => it !== self)
     const reachable = () => others.filter((it) => !this.#down.has(`${self} ${it}`))
     const committed = (id: number) => world.groups[id]!.committed
-    const files = new Files({
+    const usual: FilesDeps = {
       self,
       bootId: world.starts,
       copies: await Copies.open(root, world.partitions),
@@ -84,7 +135,7 @@ export class FileNodes {
       partitions: world.partitions,
       rows: node.store,
       space: { isFull: false },
-      limits: this.#limits,
+      limits,
       keepersOf: (id) => this.keepers[id]!,
       reachable,
       rttMs: () => undefined,
@@ -108,7 +159,8 @@ export class FileNodes {
       timers,
       logger: silentLogger,
       metrics: noMetrics,
-    })
+    }
+    const files = new Files({ ...usual, ...this.changed(node, usual, () => !disks.has(root)) })
     this.#files.set(node, files)
     files.start()
   }

@@ -1,0 +1,207 @@
+import type { FilesDeps } from '../../src/files/files.ts'
+import type { FileId } from '../../src/ids/file-id.ts'
+import { FileKeepers } from '../../src/meta/file-keepers.ts'
+import type { FileReport } from '../../src/meta/file-keepers.ts'
+import type { ClusterMember } from '../../src/meta/meta-state.ts'
+import { placed } from '../../src/ring/table.ts'
+import type { Table } from '../../src/ring/table.ts'
+import type { Dice } from '../topic/chaos-time.ts'
+import { pass } from '../topic/drawn-links.ts'
+import type { Move, Story } from '../topic/drawn-links.ts'
+import type { World, WorldNode } from '../topic/world.ts'
+import type { DrawnFiles } from './drawn-files.ts'
+import type { Ledger } from './drawn-ledger.ts'
+import { FileNodes, nodes } from './drawn-nodes.ts'
+
+interface Member {
+  state: 'active' | 'draining'
+  /** By partition. The active members with the lowest keep it. */
+  readonly ranks: readonly number[]
+}
+
+/**
+ * Nodes join, are drained, are taken back, and are removed, alive or dead. Each hears of a new table in its own time. The real
+ * `FileKeepers` says who may go, and nobody says `--lose-files`. The topics stay on all three machines: one that is no member is an
+ * edge with an empty disk.
+ */
+export class ChangingNodes extends FileNodes {
+  protected readonly world: World
+  protected readonly dice: Dice
+  readonly #members = new Map<number, Member>()
+  readonly #replicationFactor: number
+  /** By node. */
+  readonly #known = new Map<number, Table>()
+  readonly #wrongs: string[] = []
+  /** Uploads that have not ended under the table with which they began, and its version. */
+  readonly #overtaken = new Map<string, number>()
+  #table: Table = { version: 0, partitions: [] }
+  #removals = 0
+
+  constructor(world: World, dice: Dice) {
+    super(world)
+    this.world = world
+    this.dice = dice
+    this.#replicationFactor = dice.pick([1, 1, 2, 3])
+    for (const node of nodes.slice(dice.below(2))) this.#join(node)
+    for (const node of nodes) this.#known.set(node, this.#table)
+  }
+
+  /** The same story, with the moves of these nodes and what must hold for them. */
+  around(story: DrawnFiles): Story {
+    return {
+      get entities() {
+        return story.entities
+      },
+      moves: () => (this.dice.chance(35) ? this.moves(story) : story.moves()),
+      wrongs: async () => {
+        const found = await this.wrongs(story.ledger)
+        return found.length > 0 ? found : story.wrongs()
+      },
+    }
+  }
+
+  /** Only the table moves partitions here. */
+  override move(): Move {
+    return ['a round passes', () => pass(this.world, 1_000)]
+  }
+
+  protected moves(story: DrawnFiles): Move[] {
+    const node = this.dice.pick(nodes)
+    const member = this.#members.get(node)
+    if (member === undefined) return [[`${node} joins`, () => this.#join(node)]]
+    const others = [...this.#members].filter(([it, { state }]) => it !== node && state === 'active')
+    if (others.length === 0) return [this.move()]
+    const become = (state: Member['state']): void => {
+      member.state = state
+      this.#place()
+    }
+    const ms = this.dice.pick([0, 600, 1_200, 2_500])
+    const remove = async (isDead: boolean): Promise<void> => {
+      await pass(this.world, ms)
+      this.#remove(node, isDead, story.ledger)
+    }
+    const regret = async (): Promise<void> => {
+      become('draining')
+      await pass(this.world, ms)
+      become('active')
+    }
+    const overtake = async (): Promise<void> => {
+      this.stall(this.dice.pick([0, 900]))
+      this.holdCommits(this.dice.pick([0, 1_500]))
+      for (const at of nodes) void story.upload('', at)
+      await pass(this.world, 0)
+      become('draining')
+      await remove(this.dice.chance(50))
+    }
+    return [
+      [`${node} drains while people upload, and is removed after ${ms}`, overtake],
+      [`${node} drains, and is removed after ${ms}`, () => (become('draining'), remove(false))],
+      [`${node} drains for ${ms}`, regret],
+      [`${node} drains`, () => become('draining')],
+      [`${node} is active`, () => become('active')],
+      [`${node} is removed as dead after ${ms}`, () => remove(true)],
+    ]
+  }
+
+  /** All is quiet. So no node may lack a copy or name a problem. */
+  protected async wrongs(_ledger: Ledger): Promise<string[]> {
+    const unsettled = (): string[] =>
+      nodes.flatMap((node) => {
+        const { lacking, problem } = this.at(node)!
+        return lacking.length > 0 || problem !== ''
+          ? [`${node} lacks ${lacking.join()} ${problem}`]
+          : []
+      })
+    if (unsettled().length > 0) await pass(this.world, 5_000)
+    return [...this.#wrongs, ...unsettled()]
+  }
+
+  protected override changed(
+    node: WorldNode,
+    usual: FilesDeps,
+    isOver: () => boolean,
+  ): Partial<FilesDeps> {
+    const { self } = usual
+    const keepersOf = (id: number) => placed(this.#known.get(self)!, id).replicas
+    const reachable = () => usual.reachable().filter((it) => this.#members.has(it))
+    const never = new Promise<never>(() => {})
+    return {
+      keepersOf,
+      reachable,
+      isAnyAway: () =>
+        [...this.#members.keys()].some((it) => it !== self && !reachable().includes(it)),
+      held: () => usual.held().filter((id) => keepersOf(id).includes(self) || node.owner.owns(id)),
+      // A machine that joins again has its old index, and so would pass for the keeper that it was.
+      opened: () => this.#removals,
+      order: async (file, ask) => {
+        if (ask.kind === 'file-begin') this.#overtaken.set(file, this.#known.get(self)!.version)
+        const answer = await (isOver() ? never : usual.order(file, ask))
+        const isDone = ask.kind === 'file-commit' && answer === 'ok'
+        if (isDone && this.#overtaken.get(file) === this.#table.version)
+          this.#overtaken.delete(file)
+        return answer
+      },
+      bulk: {
+        openBulk: (to, header) => {
+          const [sink, member] = [usual.bulk.openBulk(to, header), this.#members.get(to)]
+          const end = async (): Promise<void> => {
+            await sink.end()
+            if (this.#members.get(to) !== member) throw new Error('that node was removed')
+          }
+          return { ...sink, end }
+        },
+      },
+    }
+  }
+
+  #join(node: number): void {
+    const ranks = this.world.groups.map(() => this.dice.below(1_000))
+    this.#members.set(node, { state: 'active', ranks })
+    this.#place()
+  }
+
+  #place(): void {
+    const active = [...this.#members].filter(([, { state }]) => state === 'active')
+    for (const { id } of this.world.groups) {
+      const ranked = active.toSorted(([, a], [, b]) => a.ranks[id]! - b.ranks[id]!)
+      this.keepers[id] = ranked
+        .slice(0, this.#replicationFactor)
+        .map(([node]) => node)
+        .toSorted((a, b) => a - b)
+    }
+    const partitions = this.keepers.slice(1).map((replicas) => ({ replicas }))
+    const table = (this.#table = { version: this.#table.version + 1, partitions })
+    for (const node of this.#known.keys())
+      this.world.time.after(this.dice.pick([0, 0, 300, 2_500]), () => {
+        if (this.#known.get(node)!.version < table.version) this.#known.set(node, table)
+        this.#reportOf(node)
+      })
+  }
+
+  #reportOf(node: number): FileReport | undefined {
+    const [files, tableVersion] = [this.at(node), this.#known.get(node)!.version]
+    return files && { tableVersion, files: files.left, lacks: files.lacking }
+  }
+
+  /** As src/admin/node-administration.ts does it. */
+  #remove(node: number, isDead: boolean, ledger: Ledger): void {
+    const reports = new Map<number, FileReport>()
+    for (const it of this.#members.keys()) {
+      const report = isDead && it === node ? undefined : this.#reportOf(it)
+      if (report !== undefined) reports.set(it, report)
+    }
+    const member = { index: node, state: this.#members.get(node)!.state } as ClusterMember
+    if (new FileKeepers(this.#table, reports).dependOn(member).length > 0) return
+    const isLast = (file: FileId): boolean => this.holders(file).join() === `${node}`
+    const last = [...ledger.manifests].filter(([file, it]) => !it.isTakenDown && isLast(file))
+    // The limit in docs/operating/files.md: new keepers learn of such an upload only in their next round.
+    const isHeard = reports.get(node)?.tableVersion === this.#table.version
+    if (!isHeard && last.some(([file]) => this.#overtaken.has(file))) return
+    this.#wrongs.push(...last.map(([file]) => `${node} has gone with the last copy of ${file}`))
+    this.#members.delete(node)
+    this.#removals++
+    this.#place()
+    this.#known.set(node, this.#table)
+    this.wipe(node)
+  }
+}
