@@ -84,6 +84,14 @@ const forwardChange = [
     'this.setState({newTopicParams:i},t=>{this.handleTopicSelected(e),kept&&this.setState(kept)})',
 ]
 
+/** `new-group.js` keeps what is in the form until the group is made: `[of the app, ours]`. */
+const groupChanges = [
+  ['isChannel:!1,newAvatar:null,', 'isChannel:!1,...flotilla.groupForm,newAvatar:null,'],
+  ['t&&this.props.onSubmit(t,i,this.state.imageUrl,', 'flotilla.groupForm=this.state,t&&this.props.onSubmit(t,i,this.state.imageUrl,'],
+  // The list of tags hides an alias, which only the settings have a field for.
+  ['this.props.tags||[],alias:', 'this.props.tags||[],alias:this.props.onSubmit&&'],
+]
+
 /** `unanswered.js` shows the app's dialog, also before a login: `[of the app, ours]`. */
 const alertChange = ['this.handleShowAlert=', 'flotilla.showAlert=this.handleShowAlert=']
 
@@ -301,7 +309,8 @@ export function changedScript(file, original, version) {
     text = replaced(text, `cred:${asked}`, `cred:flotilla.withInvitation(${asked})`)
     for (const [old, by] of [...pushChanges, ...userChanges, ...returnChanges, retryChange, resetChange])
       text = replaced(text, old, by)
-    for (const change of [...passwordChanges, ...rightsChanges]) text = replaced(text, ...change)
+    for (const change of [...passwordChanges, ...rightsChanges, ...groupChanges])
+      text = replaced(text, ...change)
     for (const change of [refusedCallChange, endedCallChange, ringChange, hangUpChange])
       text = replaced(text, ...change)
     text = replaced(text, ...forwardChange)

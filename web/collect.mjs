@@ -148,6 +148,7 @@ function collectPage(version) {
     'memberships.js',
     'messages.js',
     'muted.js',
+    'new-group.js',
     'once.js',
     'one-user.js',
     'places.js',

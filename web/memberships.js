@@ -102,18 +102,6 @@
     }
   }
 
-  /** What people have filled in for new groups, and was sent. @type {WeakSet<object>} */
-  const sentForms = new WeakSet()
-  /**
-   * The app makes a group whenever its address names a new one: again at "Back", after a reload, and if the answer was lost.
-   * @param {object} [form]
-   */
-  const makeOnce = (form) => {
-    if (form && !sentForms.has(form)) return void sentForms.add(form)
-    location.replace('#/')
-    throw new Error('nobody has asked for another group')
-  }
-
   // The page marks each address that it shows. A link or a click makes one without a mark, "Back" and "Forward" do not.
   // The mark also tells a reload which chat is still asked for.
   let shown = openChat()
@@ -146,9 +134,7 @@
     const [me, chat] = [this.getMeTopic(), this.cacheGetTopic(name)]
     if (!watched.has(me)) watch(this, me)
     watched.add(me)
-    const isNewGroup = Tinode.isNewGroupTopicName(name)
-    if (isNewGroup) makeOnce(set)
-    if (isNewGroup || !chat?.isCommType()) return subscribe.call(this, name, get, set)
+    if (Tinode.isNewGroupTopicName(name) || !chat?.isCommType()) return subscribe.call(this, name, get, set)
     // The app does not wait for the list of chats.
     if (listed !== this.getServerInfo()) {
       await me.getMeta(me.startMetaQuery().withOneSub(new Date(1), name).build())

@@ -187,20 +187,6 @@ test('a member whose rights change stays online', async () => {
   expect(chat.subscriber('usrBen').online).toBe(true)
 })
 
-test('the form makes one group: a new connection, "Back" and a reload make no more', async () => {
-  const places: string[] = []
-  const { tinode, sent, answer } = loggedInPage(['memberships.js'], {
-    performance: { getEntriesByType: () => [] },
-    history: { replaceState: () => {} },
-    location: { replace: (place: string) => places.push(place) },
-  })
-  const form = { desc: { public: { fn: 'Crew' } } }
-  answer.code = 504
-  for (const filled of [form, form, undefined])
-    await expect(tinode.getTopic('new1').subscribe({}, filled)).rejects.toThrow()
-  expect([sent.length, places]).toEqual([1, ['#/', '#/']])
-})
-
 const rightsOf = {
   'has left': { want: 'N', given: 'N' },
   'has blocked': { want: 'RW', given: 'JRW' },
