@@ -105,7 +105,8 @@
   // The page marks each address that it shows. A link or a click makes one without a mark, "Back" and "Forward" do not.
   // The mark also tells a reload which chat is still asked for.
   let shown = openChat()
-  const mark = () => history.replaceState({ asked: asked.has(shown) && shown }, '')
+  const askedChat = () => (asked.has(shown) ? shown : undefined)
+  const mark = () => history.replaceState({ asked: askedChat() }, '')
   mark()
   window.addEventListener('popstate', ({ state }) => {
     if (state === null && openChat() !== shown) asked.add(askedFor())
@@ -154,4 +155,5 @@
       throw error
     }
   }
+  Object.assign(flotilla, { askedChat })
 })()

@@ -16,6 +16,7 @@
    *   keepToken(tinode: { setAuthToken(token: object): void }, given: { token: string, expires: string }): void,
    *   loginBasic(tinode: any, login: string, password: string, address?: object): Promise<object>,
    *   make(name: string, properties: object, text: string): Element,
+   *   askedChat(): string | undefined,
    *   whyLoggedOut(): string | null,
    *   app?: { tinode: { isAuthenticated(): boolean } },
    * }}
@@ -74,9 +75,10 @@
     const why = flotilla.whyLoggedOut()
     if (why !== null) form.prepend(flotilla.make('p', { role: 'alert' }, why))
     if (signIn !== undefined)
-      addButton(form, say('Sign in with {name}', { name: signIn.name }), () =>
-        location.assign(signIn.address),
-      )
+      addButton(form, say('Sign in with {name}', { name: signIn.name }), () => {
+        const chat = flotilla.askedChat()
+        location.assign(signIn.address + (chat ? `?chat=${encodeURIComponent(chat)}` : ''))
+      })
     // The rest of the address is a chat to which a link has led them. They get there when they have an account.
     if (signUp !== 'closed')
       addButton(form, say('Create account'), () => {

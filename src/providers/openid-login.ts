@@ -1,4 +1,4 @@
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { IncomingMessage } from 'node:http'
 import type { ClientAuth, Configuration, IDToken } from 'openid-client'
 import type { Json } from '../chat/command.ts'
 import { errors } from '../errors.ts'
@@ -23,11 +23,11 @@ const patienceS = 600
 const answerS = 10
 
 /** Keeps the login where the chat page looks for it, and opens the page. Chats of an unknown user are not this one's (web/one-user.js). */
-const script = (base: string): string => `const { login } = document.body.dataset
+const script = (base: string): string => `const { login, chat } = document.body.dataset
 localStorage.setItem('kept-for', localStorage.getItem('kept-for') ?? 'unknown')
 localStorage.setItem('auth-token', login)
 localStorage.setItem('keep-logged-in', 'true')
-location.replace('${base}/')
+location.replace('${base}/' + (chat ? '#/' + chat : ''))
 `
 
 /** What only the browser knows that began. */
@@ -35,6 +35,8 @@ interface Begun {
   readonly verifier: string
   readonly state: string
   readonly nonce: string
+  /** To which a link has led the person, or ''. The page opens it after the login. */
+  readonly chat?: string
 }
 
 export interface OpenIdDeps {
@@ -76,12 +78,13 @@ export class OpenIdLogin {
     ]
   }
 
-  async #begin({ response }: HttpCall): Promise<void> {
+  async #begin(call: HttpCall): Promise<void> {
     const openid = await this.#library
     const begun: Begun = {
       verifier: openid.randomPKCECodeVerifier(),
       state: openid.randomState(),
       nonce: openid.randomNonce(),
+      chat: chatOf(call),
     }
     const to = openid.buildAuthorizationUrl(await this.#configuration(), {
       redirect_uri: this.#settings.page + backPath,
@@ -92,18 +95,20 @@ export class OpenIdLogin {
       nonce: begun.nonce,
     })
     const kept = Buffer.from(JSON.stringify(begun)).toString('base64url')
-    response.writeHead(302, {
-      ...headers,
-      location: to.href,
-      'set-cookie': this.#cookie(kept, patienceS),
-    })
-    response.end()
+    call.response
+      .writeHead(302, {
+        ...headers,
+        location: to.href,
+        'set-cookie': this.#cookie(kept, patienceS),
+      })
+      .end()
   }
 
-  async #end({ request, response }: HttpCall): Promise<void> {
+  async #end(call: HttpCall): Promise<void> {
+    const { request, response } = call
     const begun = begunIn(request)
     if (begun === null)
-      return this.#refuse(response, 400, 'This login was not begun here, or took too long.')
+      return this.#refuse(call, 400, 'This login was not begun here, or took too long.')
     const openid = await this.#library
     const here = new URL(this.#settings.page + (request.url ?? ''))
     const tokens = await openid.authorizationCodeGrant(await this.#configuration(), here, {
@@ -116,15 +121,15 @@ export class OpenIdLogin {
     const login = await this.#deps.admit(provedBy(this.#settings.source, claims))
     if (isRefusal(login)) {
       return errors[login.error].ctrl < 500
-        ? this.#refuse(response, 403, 'You may not use this chat.')
-        : this.#refuse(response, 503, 'The chat cannot let you in at the moment.')
+        ? this.#refuse(call, 403, 'You may not use this chat.')
+        : this.#refuse(call, 503, 'The chat cannot let you in at the moment.')
     }
     const { token, expires } = login
     const kept = JSON.stringify({ token, expires: new Date(Number(expires)).toISOString() })
     response.writeHead(200, { ...headers, 'set-cookie': this.#cookie('', 0) })
     response.end(
       page(
-        `<body data-login="${kept.replaceAll('"', '&quot;')}"><script src="${this.#base}${scriptPath}"></script>`,
+        `<body data-login="${kept.replaceAll('"', '&quot;')}" data-chat="${chatOf(call)}"><script src="${this.#base}${scriptPath}"></script>`,
       ),
     )
   }
@@ -155,7 +160,7 @@ export class OpenIdLogin {
   }
 
   /** Whoever comes back with something wrong may begin again; the log says what it was. */
-  async #guarded({ response }: HttpCall, work: () => Promise<void>): Promise<void> {
+  async #guarded(call: HttpCall, work: () => Promise<void>): Promise<void> {
     try {
       await work()
     } catch (error) {
@@ -166,12 +171,12 @@ export class OpenIdLogin {
             faultOf(error),
             'a login by OpenID Connect was cancelled or refused',
           )
-        return this.#refuse(response, 403, 'The login was cancelled or refused.')
+        return this.#refuse(call, 403, 'The login was cancelled or refused.')
       }
       // The code is of the library or of Node. By it, nonsense of strangers hides no outage.
       if (this.#lines.isDue((error as NodeJS.ErrnoException).code))
         this.#deps.logger.warn(faultOf(error), 'a login by OpenID Connect failed')
-      this.#refuse(response, 502, 'The login did not succeed.')
+      this.#refuse(call, 502, 'The login did not succeed.')
     }
   }
 
@@ -191,9 +196,10 @@ export class OpenIdLogin {
     return this.#found
   }
 
-  #refuse(response: ServerResponse, status: number, says: string): void {
-    const again = `<a href="${this.#base}${openIdPath}">Try again</a>`
-    response.writeHead(status, headers).end(page(`<p>${says} ${again}</p>`))
+  #refuse(call: HttpCall, status: number, says: string): void {
+    const chat = chatOf(call)
+    const again = `<a href="${this.#base}${openIdPath}${chat && `?chat=${chat}`}">Try again</a>`
+    call.response.writeHead(status, headers).end(page(`<p>${says} ${again}</p>`))
   }
 
   #cookie(value: string, maxAgeS: number): string {
@@ -238,6 +244,12 @@ const headers = {
 
 function page(body: string): string {
   return `<!doctype html><html lang="en"><meta charset="utf-8"><title>Login</title>${body}</html>`
+}
+
+/** The chat of this login, or ''. It is written into pages, and others choose it: so only what a name may hold. */
+function chatOf({ path, query, request }: HttpCall): string {
+  const chat = path === openIdPath ? query.get('chat') : begunIn(request)?.chat
+  return typeof chat === 'string' && /^[\w-]{1,64}$/.test(chat) ? chat : ''
 }
 
 function begunIn({ headers: { cookie: all = '' } }: IncomingMessage): Begun | null {

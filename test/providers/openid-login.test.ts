@@ -58,12 +58,12 @@ async function behindProxy(node: string, path: string): Promise<string> {
   return `http://127.0.0.1:${(proxy.address() as AddressInfo).port}${path}`
 }
 
-/** The chat page opens, and does not ask who it is. */
+/** The chat page opens at the chat of a link, and does not ask who it is. */
 async function logInWithBrowser(chat: string): Promise<void> {
   const browser = await openBrowser()
   try {
     const page = await browser.newPage()
-    await page.goto(chat)
+    await page.goto(`${chat}#/slf`)
     const signIn = page.getByRole('button', { name: 'Sign in with Corp Ltd' })
     await signIn.waitFor()
     // As a page of 0.3.7 has left the chats of somebody else.
@@ -83,6 +83,7 @@ async function logInWithBrowser(chat: string): Promise<void> {
     await page.locator('input[name=prompt][value=consent]').waitFor({ state: 'attached' })
     await page.locator('button[type=submit]').click()
     await page.locator('#side-caption-panel').getByText('chat', { exact: true }).waitFor()
+    await page.locator('#send-message-input').waitFor()
     expect(await page.getByPlaceholder('Password').count()).toBe(0)
     expect(await inStore('getAllKeys()')).not.toContain('usrOfAnother')
   } finally {
@@ -174,6 +175,8 @@ interface Scene {
   readonly clientSecret?: string
   readonly isUserInfoDown?: true
   readonly cancels?: true
+  /** To which a link has led her. */
+  readonly chat?: string
   readonly refusal?: Refusal
 }
 
@@ -205,21 +208,27 @@ async function logIn({ claims, clientAuthMethods, clientSecret = 'right', ...sce
     },
   )
   server.on('request', (request, response) => {
-    const { pathname } = new URL(request.url!, page)
+    const { pathname, searchParams: query } = new URL(request.url!, page)
+    const call = { request, response, path: pathname, query } as HttpCall
     const route = routes.find(({ path }) => path === pathname)
     if (pathname === '/me' && scene.isUserInfoDown) response.writeHead(500).end()
-    else void (route ? route.handle({ request, response } as HttpCall) : other(request, response))
+    else void (route ? route.handle(call) : other(request, response))
   })
   const browser = new Browser()
-  const { at } = await browser.open(`${page}/login/openid`)
-  if (scene.cancels) return { status: (await browser.open(`${at}/abort`)).status, ...seen }
+  const { at } = await browser.open(`${page}/login/openid?chat=${scene.chat ?? ''}`)
+  const outcome = async (last: Response) => ({
+    status: last.status,
+    html: await last.text(),
+    ...seen,
+  })
+  if (scene.cancels) return outcome(await browser.open(`${at}/abort`))
   const consent = await browser.open(at, new URLSearchParams({ prompt: 'login', login: 'ann' }))
-  const { status } = await browser.open(consent.at, new URLSearchParams({ prompt: 'consent' }))
-  return { status, ...seen }
+  return outcome(await browser.open(consent.at, new URLSearchParams({ prompt: 'consent' })))
 }
 
 describe('with a system that keeps to the standard', () => {
   const shown = (it: object) => ({ status: 200, admitted: [{ profile: { public: it } }] })
+  const has = (text: string) => ({ html: expect.stringContaining(text) })
   const badSecret = { status: 502, warnings: [{ answer: { error: 'invalid_client' } }] }
   const clientAuthMethods: Scene['clientAuthMethods'] = ['client_secret_basic']
   test.for<[string, Scene, object]>([
@@ -234,6 +243,9 @@ describe('with a system that keeps to the standard', () => {
     ['the log names a wrong secret', { clientSecret: 'wrong' }, badSecret],
     ['also one in the header', { clientSecret: 'wrong', clientAuthMethods }, badSecret],
     ['people may cancel', { cancels: true }, { status: 403, warnings: [] }],
+    ['a link holds', { chat: 'grpA' }, has('data-chat="grpA"')],
+    ['also for another try', { chat: 'grpA', cancels: true }, has('/login/openid?chat=grpA"')],
+    ['what is no name of a chat is dropped', { chat: 'two words' }, has('data-chat=""')],
     ['a suspended user is refused', { refusal: { error: 'denied' } }, { status: 403 }],
     ['an outage is no refusal', { refusal: { error: 'no-owner' } }, { status: 503 }],
   ])('%s', async ([, scene, outcome]) => {
