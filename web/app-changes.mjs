@@ -141,6 +141,9 @@ const addressChanges = [
   [`btoa(${codeAndAddress})`, `btoa(String.fromCharCode(...new TextEncoder().encode(${codeAndAddress})))`],
 ]
 
+/** After a login, and after an address was confirmed, `sign-in.js` takes out what has proved it: `[of the app, ours, how often]`. */
+const usedCodeChange = ['(window.location.hash,"contacts")', '(flotilla.withoutCode(),"contacts")', 2]
+
 /** A long password that was set elsewhere did not fit into the field: `[of the app, ours]`. */
 const passwordChanges = [
   ['placeholder:this.props.placeholder,maxLength:32,', 'placeholder:this.props.placeholder,'],
@@ -309,7 +312,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, `cred:${asked}`, `cred:flotilla.withInvitation(${asked})`)
     for (const [old, by] of [...pushChanges, ...userChanges, ...returnChanges, retryChange, resetChange])
       text = replaced(text, old, by)
-    for (const change of [...passwordChanges, ...rightsChanges, ...groupChanges])
+    for (const change of [...passwordChanges, ...rightsChanges, ...groupChanges, usedCodeChange])
       text = replaced(text, ...change)
     for (const change of [refusedCallChange, endedCallChange, ringChange, hangUpChange])
       text = replaced(text, ...change)

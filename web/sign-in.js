@@ -17,6 +17,8 @@
    *   loginBasic(tinode: any, login: string, password: string, address?: object): Promise<object>,
    *   make(name: string, properties: object, text: string): Element,
    *   askedChat(): string | undefined,
+   *   openChat(): string | undefined,
+   *   withoutCode(): string,
    *   whyLoggedOut(): string | null,
    *   app?: { tinode: { isAuthenticated(): boolean } },
    * }}
@@ -135,10 +137,17 @@
       once(document.querySelector('form:has(.umn) :is([type=email], [type=tel])'), letAddressOut)
   }).observe(document, { childList: true, subtree: true })
 
-  // "Back" leads from the chats to the form for a new account. Who is logged in stays at the chats.
+  // The app left the token and the code in the address, which people pass on as a link. "Back" sent a used code again.
+  flotilla.withoutCode = () => {
+    if (/^#cred\b/.test(location.hash))
+      history.replaceState(history.state, '', `#/${flotilla.openChat() ?? ''}`)
+    return location.hash
+  }
+
+  // "Back" leads from the chats to the forms for a new account. Who is logged in stays at the chats.
+  const forNewcomers = /^#(register\b|reset\b|cred\b.*[?&]token=)/
   window.addEventListener('hashchange', (event) => {
-    if (!/^#(register|reset)\b/.test(location.hash) || !flotilla.app?.tinode.isAuthenticated())
-      return
+    if (!forNewcomers.test(location.hash) || !flotilla.app?.tinode.isAuthenticated()) return
     event.stopImmediatePropagation()
     location.replace('#/')
   })
