@@ -28,7 +28,7 @@ const pushChanges = [
   ],
 ]
 
-/** Logins and logouts pass `one-user.js` and `again.js`: `[of the app, ours]`. */
+/** Logins and logouts pass `one-user.js`, `sign-in.js` and `again.js`: `[of the app, ours]`. */
 const userChanges = [
   [
     'handleLoginSuccessful(){',
@@ -36,6 +36,7 @@ const userChanges = [
       'enter(){flotilla.app=this;flotillaPush.loggedIn(this);',
   ],
   ['this.setState(this.getBlankState()),e.then(', 'flotilla.loggedOut(e),!1&&e.then('],
+  ['handleHashRoute(){', 'handleHashRoute(){if(flotilla.putsLinkAside(this))return;'],
   ['n&&this.handleLogout()', 'n&&flotilla.tokenRefused(this,n,e.message)'],
   // A list of chats that fails to come is no logout, which would end all tabs.
   [

@@ -27,13 +27,16 @@
   let isLeaving = false
   window.addEventListener('beforeunload', (event) => isLeaving && event.stopImmediatePropagation())
 
-  /** Only a new page has nothing of its last user. It changes nothing that is stored. @param {Promise<unknown>} [work] */
-  const startAgain = async (work) => {
+  /**
+   * Only a new page has nothing of its last user. It changes nothing that is stored.
+   * @param {Promise<unknown>} [work] @param {unknown} [mark] of `memberships.js`, if a link is to hold
+   */
+  const startAgain = async (work, mark = null) => {
     flotilla.app?.tinode.disconnect()
     document.body.replaceChildren()
     await work
     isLeaving = true
-    history.replaceState(null, '', location.pathname + location.search)
+    history.replaceState(mark, '', location.pathname + location.search)
     location.reload()
   }
 
@@ -98,7 +101,10 @@
     localStorage.removeItem(userItem)
     const forgotten = Promise.allSettled([cleared, flotillaPush.loggedOut()])
     const late = new Promise((resolve) => setTimeout(resolve, forgetMs))
-    return startAgain(Promise.race([forgotten, late]))
+    // Who has come by a link, with a token that the server refuses, still gets there.
+    const [visit] = /** @type {any[]} */ (performance.getEntriesByType('navigation'))
+    const hasJustCome = !flotilla.app && visit?.type === 'navigate'
+    return startAgain(Promise.race([forgotten, late]), hasJustCome ? history.state : null)
   }
 
   /** @param {any} tinode */

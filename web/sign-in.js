@@ -19,6 +19,7 @@
    *   askedChat(): string | undefined,
    *   openChat(): string | undefined,
    *   withoutCode(): string,
+   *   putsLinkAside(app: { setState(state: object): void }): boolean,
    *   whyLoggedOut(): string | null,
    *   app?: { tinode: { isAuthenticated(): boolean } },
    * }}
@@ -81,11 +82,8 @@
         const chat = flotilla.askedChat()
         location.assign(signIn.address + (chat ? `?chat=${encodeURIComponent(chat)}` : ''))
       })
-    // The rest of the address is a chat to which a link has led them. They get there when they have an account.
     if (signUp !== 'closed')
-      addButton(form, say('Create account'), () => {
-        location.hash = location.hash.replace(/^#?[^/?]*/, '#register')
-      })
+      addButton(form, say('Create account'), () => (location.hash = '#register'))
     /** @type {HTMLElement | null} */
     const forgotten = form.querySelector('a[href="#reset"]')
     if (codesBy === undefined && forgotten !== null) forgotten.style.display = 'none'
@@ -136,6 +134,17 @@
     if (!needsAddress)
       once(document.querySelector('form:has(.umn) :is([type=email], [type=tel])'), letAddressOut)
   }).observe(document, { childList: true, subtree: true })
+
+  // Until the login a link waits outside the address. The app did that only with the one that loaded the page: a later one was lost
+  // at a wrong password, and on a phone its empty chat hid the form.
+  flotilla.putsLinkAside = (app) => {
+    const requestedTopic = flotilla.openChat()
+    if (flotilla.app || !requestedTopic) return false
+    app.setState({ requestedTopic })
+    const isForm = /^#(register|reset|cred)\//.test(location.hash)
+    location.replace(isForm ? location.hash.replace(/\/[^?]*/, '') : '#')
+    return true
+  }
 
   // The app left the token and the code in the address, which people pass on as a link. "Back" sent a used code again.
   flotilla.withoutCode = () => {

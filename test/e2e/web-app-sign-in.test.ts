@@ -68,6 +68,9 @@ test.runIf(hasBrowser)(
     })
     await using page = await browser.newPage()
     await page.goto(`http://${cluster.nodes[0]!.client}/`)
+    await page.getByRole('button', { name: 'Create account' }).waitFor()
+    await page.evaluate(`location.hash = '#/slf'`) // a link
+    await page.waitForURL(/#$/)
     await page.getByRole('button', { name: 'Create account' }).click()
     await page.getByPlaceholder('Login').fill('ann')
     await page.getByPlaceholder('Password').fill('secret12')
@@ -79,6 +82,8 @@ test.runIf(hasBrowser)(
     await page.getByPlaceholder('Numbers only').fill('123456')
     await page.getByRole('button', { name: 'Confirm' }).click()
     await page.locator('#side-caption-panel').getByText('Ann', { exact: true }).waitFor()
+    await page.locator('#send-message-input').waitFor()
+    expect(page.url()).not.toContain('token')
   },
 )
 

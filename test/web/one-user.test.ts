@@ -43,3 +43,31 @@ test.for([
   flotilla.tokenRefused({ tinode, handleLogout: () => {} }, 't', 'wrong')
   expect(flotilla.whyLoggedOut()).toBe(why)
 })
+
+test.for([
+  ['who has just come by a link', 'navigate', undefined, { asked: 'grpA' }],
+  ['who has loaded the page again', 'reload', undefined, null],
+  ['who was logged in', 'navigate', { tinode: { disconnect: () => {} } }, null],
+] as const)('what a logout leaves of the chat of somebody %s', async ([, type, app, left]) => {
+  const history = {
+    state: { asked: 'grpA' } as unknown,
+    replaceState: (state: unknown) => (history.state = state),
+  }
+  const flotilla: any = { app }
+  runInNewContext(readFileSync(join(root, 'web/one-user.js'), 'utf8'), {
+    window: {
+      addEventListener: () => {},
+      flotilla,
+      flotillaPush: { loggedOut: () => {} },
+      tinode: { Tinode: { prototype: {} } },
+    },
+    performance: { getEntriesByType: () => [{ type }] },
+    localStorage: { getItem: () => null, removeItem: () => {} },
+    document: { body: { replaceChildren: () => {} } },
+    location: { reload: () => {} },
+    setTimeout: () => {},
+    history,
+  })
+  await flotilla.loggedOut()
+  expect(history.state).toEqual(left)
+})
