@@ -5,7 +5,7 @@ import type { Row } from './entity.ts'
 import type { Fact } from './fact.ts'
 import { MessagePages } from './message-pages.ts'
 import type { OutboxItem, Write } from './outcome.ts'
-import { joinSpans } from './seq-ranges.ts'
+import { joinSpans, withoutSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 
@@ -65,6 +65,7 @@ export class Attachments {
 
   /** These messages are gone, and somebody else tells their files, or has. Returns those, once for each message. */
   forget(spans: readonly Span[]): FileId[] {
+    this.#gone = withoutSpans(this.#gone, spans)
     return this.#pages.take(spans).taken.flat()
   }
 

@@ -112,9 +112,9 @@ export function bringBackTopic(
   const state = new TopicState(name, back, isNew ? undefined : before)
   state.rare.reactions.skipTo(before.lastReaction)
   const deleted = state.hiddenFrom('', 1, saved.seq + 1)
-  state.rare.attachments.forget(deleted)
   // An earlier run that broke off may have written messages of users who are erased since.
   state.eraseRows(deleted, true)
+  state.rare.attachments.forget(deleted)
   state.rare.scheduled.comeBack((id) => state.rare.sentKeys.find(id) !== undefined, env.now)
   const { description } = state
   description.tags = description.tags.filter((tag) => !isUnique(tag) || claimed.includes(tag))

@@ -1,6 +1,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import { modeText } from '../../src/chat/access-mode.ts'
 import type { MeRow } from '../../src/chat/ask.ts'
+import { maxReleasedSpans } from '../../src/chat/attachments.ts'
 import type { Row } from '../../src/chat/entity.ts'
 import { maxErased } from '../../src/chat/erasing.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
@@ -8,6 +9,7 @@ import { tables } from '../../src/chat/tables.ts'
 import { maxSwept } from '../../src/chat/topic-state.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromBytes } from '../../src/ids/user-id.ts'
+import { file } from './uploads.ts'
 import { anna, ben, carl, chat, codes, limits, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
@@ -143,6 +145,20 @@ test('of a deletion that was under way during the backup nothing is left in the 
   expect(restore(team)).toBe('ok')
   sweepAll()
   expect(stored(team)).toEqual([])
+})
+
+test('a topic that comes back sends itself no mail about the files of messages that were deleted before', () => {
+  const delseq = Array.from({ length: maxReleasedSpans + 1 }, (_, i) => ({ low: 2 * i + 1 }))
+  longHistory(2 * delseq.length)
+  w.run(anna, team, pub('a picture', { files: [file(1)] }))
+  w.run(anna, team, { kind: 'del', what: 'msg', delseq, hard: true })
+  backUp()
+  w.ask(team, { kind: 'close-topic', admin })
+  expect(restore(team)).toBe('ok')
+  w.late.add(team)
+  sweepAll()
+  expect(w.waiting).toEqual([])
+  expect(stored(team)).toHaveLength(delseq.length + 1)
 })
 
 test('reactions come back', () => {
