@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
 import { program } from '../../src/cli/program.ts'
+import { ImportedPeople } from '../../src/import/imported-people.ts'
 import { Importer } from '../../src/import/importer.ts'
 import { adminWords, api, apiWords, folder, people, say, withOwnNode } from './import-node.ts'
 import { writeFolder } from './old-exports.ts'
@@ -52,4 +53,19 @@ test('an import is refused while one with another folder is under way, and has m
   const message = expect.stringMatching(/another import is under way.*flotilla app revoke \S+/)
   expect(second).toMatchObject({ exit: 'refused', message })
   await run('afterwards', [21]) // neither has left its key
+})
+
+test('beside an interrupted import, the first advice brings nobody twice', async () => {
+  vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  const countUsers = async (): Promise<number> => (await api.get('/v1/users')).body.users.length
+  const before = await countUsers()
+  const bringing = vi.spyOn(ImportedPeople.prototype, 'bring')
+  bringing.mockImplementationOnce(async function (this: ImportedPeople, person) {
+    await this.bring(person)
+    throw new Error('the network has failed')
+  })
+  await expect(run('first', [31])).rejects.toThrow('has failed')
+  await expect(run('copy', [31])).rejects.toThrow(/--progress with its folder.*second account/)
+  await run('copy', [31], '--progress', join(folder, 'first.import'))
+  expect(await countUsers()).toBe(before + 1)
 })

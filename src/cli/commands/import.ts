@@ -336,7 +336,7 @@ async function refuseBesideOther(where: Whereabouts, own: ImportKey): Promise<vo
   const other = apps.find((it) => it.note === note && it.id !== own.id)
   if (other === undefined) return
   throw new ImportRefused(
-    `another import is under way or was interrupted, and both might bring the same people and messages. Let it finish, or give it up: flotilla app revoke ${other.id}. If this is another archive, say --progress with a new folder`,
+    `another import is under way or was interrupted, and both might bring the same people and messages. Let it finish, or go on from where it ended: say --progress with its folder (ARCHIVE.import). If this is another archive, say --progress with a new folder. If you give it up, whoever it has brought may get a second account: flotilla app revoke ${other.id}`,
   )
 }
 
