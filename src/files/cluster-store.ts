@@ -142,6 +142,12 @@ export class ClusterStore implements FileStore {
     return isKept
   }
 
+  placeOf(file: FileId): string {
+    return this.#keepersOf(file)
+      .toSorted((a, b) => a - b)
+      .join()
+  }
+
   read(file: FileId, facts: FileFacts, from: number, to: number): AsyncGenerator<Uint8Array> {
     return this.#reads.read(file, facts, from, to)
   }

@@ -42,6 +42,8 @@ export interface FileStore {
    * as durable as messages are. The upload's path may be gone then.
    */
   keep(file: FileId, upload: Upload): Promise<boolean>
+  /** Where `keep` would store the file now. Only good for comparing. */
+  placeOf(file: FileId): string
   /**
    * Yields content [from, to), in order. Use each chunk before you ask for the next, which may take its memory.
    * Throws {@link FileUnavailable}, perhaps in the middle.

@@ -119,6 +119,10 @@ export class S3Store implements FileStore {
     }
   }
 
+  placeOf(file: FileId): string {
+    return this.#keyOf(file)
+  }
+
   async *read(
     file: FileId,
     facts: FileFacts,

@@ -23,7 +23,7 @@ import { CopyReader } from './copy-reader.ts'
 import type { CopyWriter } from './copy-writer.ts'
 import type { EarlyCopies } from './early-copies.ts'
 import { answerCtrl, answerError } from './file-answer.ts'
-import { aboutFile } from './file-store.ts'
+import { aboutFile, FileUnavailable } from './file-store.ts'
 import type { FileStore } from './file-store.ts'
 import { Intake } from './intake.ts'
 import { StrangerBudget } from './stranger-budget.ts'
@@ -277,6 +277,7 @@ export class Uploads {
     }
     if (refused !== null) return refused
     this.#deps.copies.disk.uploaded()
+    const place = store.placeOf(file)
     const isKept = await store.keep(file, { path: writer.path, reader, type, early })
     // Owners up to 0.3.31 let an erasure of the user pass over a file that is still coming.
     const revoked = isKept ? await this.#revoked(who) : 'no-owner'
@@ -288,7 +289,31 @@ export class Uploads {
     const committed = await this.#deps.order(file, { kind: 'file-commit', file: facts })
     if (committed instanceof Unanswered) return committed.why
     if (committed !== 'ok') return 'no-owner'
+    if (store.placeOf(file) !== place && !(await this.#keepAgain(file, facts))) return 'no-owner'
     return { url: fileUrl(file, extensionOf(type)), ...aboutFile(facts) }
+  }
+
+  /**
+   * For a file whose partition has moved before the commit. The new keepers may have checked their copies already, and then
+   * the old ones may be removed. Once is enough: the keepers after a later move find the manifest.
+   */
+  async #keepAgain(file: FileId, facts: FileFacts): Promise<boolean> {
+    const { copies, store } = this.#deps
+    const writer = await copies.begin()
+    try {
+      // The read uses the memory of its chunks again.
+      for await (const chunk of store.read(file, facts, 0, facts.size))
+        await writer.write(Buffer.from(chunk))
+      const { hash } = await writer.finish()
+      const reader = hash === facts.hash ? await CopyReader.open(writer.path) : null
+      if (reader === null) return false
+      return await store.keep(file, { path: writer.path, reader, type: facts.type })
+    } catch (error) {
+      if (error instanceof FileUnavailable) return false
+      throw error
+    } finally {
+      await writer.abort() // there is nothing to remove once the copy has its place
+    }
   }
 
   #refuse(call: HttpCall, error: ErrorCode, id?: string): void {

@@ -201,6 +201,10 @@ export class DrawnFiles implements Story {
     return file
   }
 
+  isAnswered(file: FileId): boolean {
+    return this.#uploads.some((it) => it.file === file)
+  }
+
   /** With an avatar, and at times under a name that is taken. */
   async #signUp(node: number): Promise<void> {
     const file = await this.upload('', node)
@@ -360,13 +364,13 @@ export class DrawnFiles implements Story {
         const sizes = own.flatMap((it) => it.file?.size ?? [])
         return `${sizes.length} ${sizes.reduce((sum, it) => sum + it, 0)}`
       }
-      // A round may sweep meanwhile.
-      const isRight = async (): Promise<boolean> => {
+      // A round may sweep meanwhile, one file after the other.
+      const isRight = async (tries: number): Promise<boolean> => {
         const name = uid === null ? usageOfAll : usageOf(uid)
         const it = await truthOf<FileUsage>(this.#world, name, { kind: 'file-usage' })
-        return `${it.files} ${it.bytes}` === truth()
+        return `${it.files} ${it.bytes}` === truth() || (tries > 1 && isRight(tries - 1))
       }
-      if (!(await isRight()) && !(await isRight())) found.push(`the usage of ${uid} is wrong`)
+      if (!(await isRight(5))) found.push(`the usage of ${uid} is wrong`)
     }
     return found
   }

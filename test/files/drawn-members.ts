@@ -32,8 +32,8 @@ export class ChangingNodes extends FileNodes {
   /** By node. */
   readonly #known = new Map<number, Table>()
   readonly #wrongs: string[] = []
-  /** Uploads that have not ended under the table with which they began, and its version. */
-  readonly #overtaken = new Map<string, number>()
+  /** Files that were committed by a node that had not heard of the latest table. */
+  readonly #ofStaleNodes = new Set<string>()
   #table: Table = { version: 0, partitions: [] }
   #removals = 0
 
@@ -78,7 +78,7 @@ export class ChangingNodes extends FileNodes {
     const ms = this.dice.pick([0, 600, 1_200, 2_500])
     const remove = async (isDead: boolean): Promise<void> => {
       await pass(this.world, ms)
-      this.#remove(node, isDead, story.ledger)
+      this.#remove(node, isDead, story)
     }
     const regret = async (): Promise<void> => {
       become('draining')
@@ -134,11 +134,9 @@ export class ChangingNodes extends FileNodes {
       // A machine that joins again has its old index, and so would pass for the keeper that it was.
       opened: () => this.#removals,
       order: async (file, ask) => {
-        if (ask.kind === 'file-begin') this.#overtaken.set(file, this.#known.get(self)!.version)
         const answer = await (isOver() ? never : usual.order(file, ask))
-        const isDone = ask.kind === 'file-commit' && answer === 'ok'
-        if (isDone && this.#overtaken.get(file) === this.#table.version)
-          this.#overtaken.delete(file)
+        const isStale = this.#known.get(self) !== this.#table
+        if (ask.kind === 'file-commit' && isStale) this.#ofStaleNodes.add(file)
         return answer
       },
       bulk: {
@@ -184,7 +182,7 @@ export class ChangingNodes extends FileNodes {
   }
 
   /** As src/admin/node-administration.ts does it. */
-  #remove(node: number, isDead: boolean, ledger: Ledger): void {
+  #remove(node: number, isDead: boolean, story: DrawnFiles): void {
     const reports = new Map<number, FileReport>()
     for (const it of this.#members.keys()) {
       const report = isDead && it === node ? undefined : this.#reportOf(it)
@@ -193,10 +191,11 @@ export class ChangingNodes extends FileNodes {
     const member = { index: node, state: this.#members.get(node)!.state } as ClusterMember
     if (new FileKeepers(this.#table, reports).dependOn(member).length > 0) return
     const isLast = (file: FileId): boolean => this.holders(file).join() === `${node}`
-    const last = [...ledger.manifests].filter(([file, it]) => !it.isTakenDown && isLast(file))
-    // The limit in docs/operating/files.md: new keepers learn of such an upload only in their next round.
+    const last = [...story.ledger.manifests].filter(([file, it]) => !it.isTakenDown && isLast(file))
+    // Nothing is promised before the answer. For the rest see the limit in docs/operating/files.md.
+    const isAtRisk = (file: FileId) => !story.isAnswered(file) || this.#ofStaleNodes.has(file)
     const isHeard = reports.get(node)?.tableVersion === this.#table.version
-    if (!isHeard && last.some(([file]) => this.#overtaken.has(file))) return
+    if (!isHeard && last.some(([file]) => isAtRisk(file))) return
     this.#wrongs.push(...last.map(([file]) => `${node} has gone with the last copy of ${file}`))
     this.#members.delete(node)
     this.#removals++

@@ -1,0 +1,45 @@
+import { randomBytes } from 'node:crypto'
+import { Readable } from 'node:stream'
+import { expect, test } from 'vitest'
+import { anna, FileWorld } from './file-world.ts'
+
+/** Uploads at node 1, where no round runs. `meanwhile` happens when the keepers have the file, before its commit. */
+async function upload(world: FileWorld, size: number, meanwhile: () => unknown) {
+  const ask = world.ask.bind(world)
+  world.ask = (entity, request) => {
+    if (request.kind === 'file-commit') meanwhile()
+    return ask(entity, request)
+  }
+  const sent = { body: Readable.from([randomBytes(size)]), address: 'a', size, type: '' }
+  return world.nodes.get(1)!.files.uploads.takeFor({ uid: anna, serial: 1 }, sent)
+}
+
+test.for([
+  [1, 2, 9],
+  [2, 1, 0],
+  [2, 3, 2_500_000],
+] as const)('an upload follows its partition from %i to %i: %i bytes', async ([from, to, size]) => {
+  await using world = await FileWorld.of(3)
+  world.keepers = [from]
+  const { url } = (await upload(world, size, () => (world.keepers = [to]))) as { url: string }
+  expect(await world.holders(url)).toEqual([from, to].toSorted((a, b) => a - b))
+  expect(world.unfinished()).toEqual([])
+})
+
+test.for([2, 3])('it is not acknowledged if node %i is down by then', async (down) => {
+  await using world = await FileWorld.of(3)
+  world.keepers = [2]
+  const move = (): void => {
+    world.keepers = [3]
+    world.nodes.get(down)!.isUp = false
+  }
+  expect(await upload(world, 9, move)).toBe('no-owner')
+  expect(world.unfinished()).toEqual([])
+})
+
+test('it is not stored again if only the order of its keepers has changed', async () => {
+  await using world = await FileWorld.of(3)
+  world.keepers = [2, 3]
+  await upload(world, 9, () => (world.keepers = [3, 2]))
+  expect([...world.posted]).toEqual([])
+})
