@@ -82,6 +82,8 @@ export class FileNodes {
   protected wipe(index: number): void {
     const node = this.#world.node(index)
     disks.delete(this.#roots.get(index)!)
+    for (const from of nodes)
+      for (const cut of this.#streams.get(`${from} ${index}`)?.splice(0) ?? []) cut()
     this.#files.get(node)?.close()
     this.#files.delete(node)
     void this.#open(node)
