@@ -48,6 +48,7 @@ const versions = [
   '0.3.30',
   '0.3.31',
   '0.3.32',
+  '0.3.33',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
