@@ -23,9 +23,8 @@ import type { Dice } from '../topic/chaos-time.ts'
 import { pass, perNode } from '../topic/drawn-links.ts'
 import { World } from '../topic/world.ts'
 import type { WorldNode } from '../topic/world.ts'
-
-/** The rows of each partition. */
-export type Rows = readonly (readonly Effect[])[]
+import { RestoredRows } from './restored-rows.ts'
+import type { Rows } from './restored-rows.ts'
 
 const quiet = { progress() {} }
 const idsOf = ({ groups }: World): number[] => groups.slice(1).map(({ id }) => id)
@@ -40,6 +39,14 @@ export function rowsOf(world: World): Promise<Rows> {
     return rows.map(([key, value]) => ({ key: key.subarray(prefix.length), value }))
   }
   return Promise.all(idsOf(world).map(read))
+}
+
+/** Lets time pass until no outbox holds anything, for 20 s at most. */
+export async function mailArrives(world: World): Promise<void> {
+  for (let seconds = 0; seconds < 20; seconds++) {
+    await pass(world, 1_000)
+    if (new RestoredRows(await rowsOf(world)).underWay === 0) return
+  }
 }
 
 function restorerOf(world: World, node: WorldNode, ids: readonly number[]): Restorer {
@@ -152,6 +159,6 @@ export async function restored(rows: Rows, restoring: Restoring) {
   }
   await restoreBackup(backup.usable, place, to, { places, mends, now }, quiet)
   await done(restorer.finish())
-  await pass(world, 1_000)
+  await mailArrives(world)
   return { world, faults: backup.faults }
 }

@@ -7,9 +7,10 @@ import type { Move, Story, Tell } from '../topic/drawn-links.ts'
 import { names } from '../topic/drawn-names.ts'
 import { orders } from '../topic/drawn-orders.ts'
 import type { World } from '../topic/world.ts'
-import { cutter, placeInMemory, restored, rowsOf } from './cut-worlds.ts'
-import type { Restoring, Rows } from './cut-worlds.ts'
+import { cutter, mailArrives, placeInMemory, restored, rowsOf } from './cut-worlds.ts'
+import type { Restoring } from './cut-worlds.ts'
 import { RestoredRows } from './restored-rows.ts'
+import type { Rows } from './restored-rows.ts'
 
 /** Another story is the load. Cuts are taken between its moves. After each round they are restored, and so is a rescue. */
 class Cuts implements Story {
@@ -78,7 +79,7 @@ class Cuts implements Story {
     found.push(...new RestoredRows(await rowsOf(world)).wrongs(isRescued))
     // The mail of the new cluster arrives, and nothing stays behind.
     for (const uid of uids) void world.node(1).hub.ask(uid, { kind: 'close', admin: 'root' })
-    await pass(world, 1_000)
+    await mailArrives(world)
     found.push(...new RestoredRows(await rowsOf(world)).wrongs(isRescued))
     return found.map((it) => `${isRescued ? 'rescue' : 'cut'} in ${partitions}: ${it}`)
   }

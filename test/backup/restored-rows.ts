@@ -17,9 +17,12 @@ import { topicFromKey } from '../../src/ids/topic-key.ts'
 import { kindOf } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
+import type { Effect } from '../../src/partition/effect.ts'
 import { entityKey, entityOf, isFileRow, isNameRow } from '../../src/partition/rows.ts'
 import { outboxItemKey, rowKeyOffset } from '../../src/partition/rows.ts'
-import type { Rows } from './cut-worlds.ts'
+
+/** The rows of each partition. */
+export type Rows = readonly (readonly Effect[])[]
 
 const hashOf = (name: string): string => keyText(entityKey(name))
 

@@ -62,6 +62,8 @@ export class Keeper extends App {
       this.brought.set(data.seq, reactionsText(data.react))
       this.#last = Math.max(this.#last, data.seq)
     }
+    if (pres?.what === 'acs' && pres.topic.startsWith('grp') && pres.dacs?.given?.includes('W'))
+      this.asChan = false
     const deleted = pres?.what === 'del' ? pres : meta?.del
     if (deleted !== undefined) this.#delete(deleted.delseq, deleted.clear)
     for (const { seq, mrrid = 0, reacts } of meta?.react ?? []) {
