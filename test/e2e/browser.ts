@@ -111,7 +111,10 @@ export class Visitor {
     await this.page.getByPlaceholder('Login').fill(login)
     await this.page.getByPlaceholder('Password').fill(password)
     await this.button('Sign in').click()
-    await this.#newChat.waitFor()
+    await this.#newChat.waitFor().catch(async (cause: unknown) => {
+      const shown = await this.page.locator('body').innerText()
+      throw new Error(`not signed in. The page shows: ${JSON.stringify(shown)}`, { cause })
+    })
   }
 
   async logOut(): Promise<void> {
