@@ -2,7 +2,8 @@ import type { FileFacts } from '../chat/ask.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { FileAbout } from '../session/sent-file.ts'
-import type { CopyReader } from './copy-reader.ts'
+import { CopyReader } from './copy-reader.ts'
+import type { CopyWriter } from './copy-writer.ts'
 import type { EarlyCopies } from './early-copies.ts'
 
 /** This file in the data folder says what keeps the files of the cluster: `nodes` or `bucket`. */
@@ -66,4 +67,16 @@ export interface FileStore {
   readonly problem: string
   /** `tend` could not do all that is due. */
   readonly isBehind: boolean
+}
+
+/** Ends the copy, and gives it to the store. False: it has another hash, or too few have it. The caller aborts the writer afterwards. */
+export async function keepWritten(
+  store: Pick<FileStore, 'keep'>,
+  file: FileId,
+  writer: CopyWriter,
+  { hash, type }: Pick<FileFacts, 'hash' | 'type'>,
+): Promise<boolean> {
+  const foot = await writer.finish()
+  const reader = foot.hash === hash ? await CopyReader.open(writer.path) : null
+  return reader !== null && store.keep(file, { path: writer.path, reader, type })
 }

@@ -1,8 +1,8 @@
 import type { FileFacts } from '../chat/ask.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { Copies } from './copies.ts'
-import { CopyReader } from './copy-reader.ts'
 import type { CopyWriter } from './copy-writer.ts'
+import { keepWritten } from './file-store.ts'
 import type { FileStore } from './file-store.ts'
 
 /** Files of a restore that have begun and not ended. Above: the oldest is given up. */
@@ -61,15 +61,12 @@ export class StoredFiles {
   }
 
   /** Gives the file to the nodes that keep it. False: it is not as `facts` say, or too few have it. */
-  async finish(file: FileId, { hash, type }: Pick<FileFacts, 'hash' | 'type'>): Promise<boolean> {
+  async finish(file: FileId, facts: Pick<FileFacts, 'hash' | 'type'>): Promise<boolean> {
     const writer = this.#open.get(file)
     if (writer === undefined) return false
     this.#open.delete(file)
     try {
-      const foot = await writer.finish()
-      const reader = foot.hash === hash ? await CopyReader.open(writer.path) : null
-      if (reader === null) return false
-      return await this.#store.keep(file, { path: writer.path, reader, type })
+      return await keepWritten(this.#store, file, writer, facts)
     } finally {
       await writer.abort() // there is nothing to remove once the copy has its place
     }

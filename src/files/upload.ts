@@ -23,7 +23,7 @@ import { CopyReader } from './copy-reader.ts'
 import type { CopyWriter } from './copy-writer.ts'
 import type { EarlyCopies } from './early-copies.ts'
 import { answerCtrl, answerError } from './file-answer.ts'
-import { aboutFile, FileUnavailable } from './file-store.ts'
+import { aboutFile, FileUnavailable, keepWritten } from './file-store.ts'
 import type { FileStore } from './file-store.ts'
 import { Intake } from './intake.ts'
 import { StrangerBudget } from './stranger-budget.ts'
@@ -304,10 +304,7 @@ export class Uploads {
       // The read uses the memory of its chunks again.
       for await (const chunk of store.read(file, facts, 0, facts.size))
         await writer.write(Buffer.from(chunk))
-      const { hash } = await writer.finish()
-      const reader = hash === facts.hash ? await CopyReader.open(writer.path) : null
-      if (reader === null) return false
-      return await store.keep(file, { path: writer.path, reader, type: facts.type })
+      return await keepWritten(store, file, writer, facts)
     } catch (error) {
       if (error instanceof FileUnavailable) return false
       throw error
