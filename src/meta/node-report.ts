@@ -109,8 +109,8 @@ export function leavesMajority(
  * vote. The node does it only if it has applied exactly the table `tableVersion` and that table
  * does not name it, if it knows no term of the group above `term`, and if it has no entry of `term`
  * above `commit`, which is what the leader had committed without it. A node that was added again
- * since then knows more than that. A term that the node has raised itself, after it lost the end of
- * its log, does not count.
+ * since then knows more than that. While the node knows no leader, the term of its last entry counts
+ * instead of its own, which it may have raised itself.
  */
 export interface DropOrder {
   readonly kind: 'drop'

@@ -131,11 +131,9 @@ export class Replicas {
     const { log } = group
     const lastTerm = log.term(log.lastIndex())
     const isNewer = lastTerm === term && log.lastIndex() > commit
-    // After a lost tail the node has raised the term itself. No leader hears of that from a node
-    // that is no member, so none would ever reach it.
-    const { fence } = this.#deps.log
-    const isFenced = fence > 0 && group.term === fence + 1 && group.lead === noNode
-    return (isFenced ? lastTerm : group.term) <= term && !isNewer
+    // A term without a leader may be the node's own, as after a campaign that nobody heard. No leader
+    // hears of it from a node that is no member, so none would ever reach it.
+    return (group.lead === noNode ? lastTerm : group.term) <= term && !isNewer
   }
 
   /** Opens what the table gives this node and, the first time, everything that it has on disk. */
