@@ -24,6 +24,8 @@ export class FaultyDisk implements Disk {
   dieIn = Infinity
   /** Nothing can be made or written. Half of a write is there all the same. */
   isFull = false
+  /** Ends a write or a sync. */
+  later: (end: () => void) => unknown = (end) => setImmediate(end)
   writes = 0
   syncs = 0
 
@@ -142,7 +144,7 @@ export class FaultyDisk implements Disk {
 
   #handle(content: Content): DiskFile {
     const later = (done: Done, error: Error | null, effect: () => void): void => {
-      setImmediate(() => {
+      this.later(() => {
         if (this.#dead) return
         if (error === null) effect()
         done(error)

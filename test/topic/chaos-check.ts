@@ -53,7 +53,7 @@ async function checkRows({ world, truth }: ChaosRun): Promise<void> {
       const [id, key] = place.split('/')
       if (id === `${group.id}`) wanted.set(key as string, value)
     }
-    for (const node of world.living) {
+    for (const node of world.holders(group.id)) {
       const { applied } = node.partition(group.id).rows
       if (applied !== group.committed) {
         truth.wrong(`node ${node.index} applied ${applied} of ${group.committed} in ${group.id}`)
@@ -78,8 +78,9 @@ async function checkRows({ world, truth }: ChaosRun): Promise<void> {
 async function checkHistory({ world, truth, topics }: ChaosRun): Promise<void> {
   for (const topic of topics) {
     const messages = truth.messages(topic)
-    for (const node of world.living) {
-      const { rows } = node.partition(world.groupOf(topic).id)
+    const { id } = world.groupOf(topic)
+    for (const node of world.holders(id)) {
+      const { rows } = node.partition(id)
       const most = { limit: 100_000 }
       const found = await rows.ascending(entityKey(topic), 1, messages.size + 2, most)
       const seqs = new Set(found.messages.map(({ seq }) => seq))

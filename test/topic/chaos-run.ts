@@ -42,12 +42,12 @@ export class ChaosRun {
   #bodies = 0
   trace = false
 
-  constructor(seed: number, isCramped = false) {
+  constructor(seed: number, isCramped = false, world?: ChaosWorld) {
     this.isCramped = isCramped
     this.#dice = new Dice(seed)
     const dice = this.#dice
     this.crowd = dice.chance(40) ? 3 : 12
-    this.world = new ChaosWorld(2 + dice.below(3), new Dice(dice.below(2 ** 30)))
+    this.world = world ?? new ChaosWorld(2 + dice.below(3), new Dice(dice.below(2 ** 30)))
     if (isCramped) this.world.bounds = drawBounds(dice)
     for (const group of this.world.groups)
       group.onCommit = (id, entry) => this.truth.committed(id, entry)
@@ -65,14 +65,14 @@ export class ChaosRun {
   /** What went wrong; nothing when all is well. */
   async play(): Promise<readonly string[]> {
     const dice = this.#dice
-    await this.#begin()
+    await this.begin()
     const chosen = [...Object.values(faults), ...(this.isCramped ? shortages : [])].filter(() =>
       dice.chance(50),
     )
     const gap = 5 + dice.below(60)
     const often = 3 + dice.below(15)
     for (let move = 0; move < 160; move++) {
-      this.#act(dice)
+      this.act(dice)
       if (chosen.length > 0 && dice.chance(often)) dice.pick(chosen)(this, dice)
       await this.world.time.run(dice.below(gap))
     }
@@ -81,7 +81,7 @@ export class ChaosRun {
     await this.world.heal()
     for (const client of this.living) client.ease()
     await this.world.time.run(5_500)
-    await this.#probe()
+    await this.probe()
     await check(this)
     checkNothingIsHeld(this)
     await checkReading(this, dice)
@@ -92,13 +92,13 @@ export class ChaosRun {
   async playBursts(): Promise<readonly string[]> {
     const { world } = this
     const dice = this.#dice
-    await this.#begin()
+    await this.begin()
     this.#calm(true)
     const { kill, cut, reset, elect, stall, transfer } = faults
     const chosen = [kill, cut, reset, reset, elect, stall, transfer]
     for (let burst = 0; burst < 6; burst++) {
       for (let move = 0; move < 20; move++) {
-        this.#act(dice)
+        this.act(dice)
         if (dice.chance(15)) dice.pick(chosen)!(this, dice)
         await world.time.run(dice.below(25))
       }
@@ -158,7 +158,7 @@ export class ChaosRun {
     return [there.length === 0 ? undefined : dice.pick(there), topic]
   }
 
-  #act(dice: Dice): void {
+  act(dice: Dice): void {
     if (this.living.length === 0) return arrive(this, dice)
     const all = this.isCramped ? crampedActions : actions
     let at = dice.below(all.reduce((sum, [weight]) => sum + weight, 0))
@@ -168,14 +168,11 @@ export class ChaosRun {
     }
   }
 
-  async #begin(): Promise<void> {
+  async begin(): Promise<void> {
     const { world } = this
     const dice = this.#dice
     this.#calm(true)
-    for (let i = 1; i <= world.count; i++) await world.boot(i)
-    await world.time.run(100)
-    for (const group of world.groups) group.elect(1 + dice.below(world.count))
-    await world.time.run(300)
+    await world.start(dice)
     for (const [i, uid] of this.uids.entries()) this.#account(uid, `user${i}`)
     if (this.channel !== undefined) this.#account(this.channelReader, 'reader')
     await world.time.run(200)
@@ -231,7 +228,7 @@ export class ChaosRun {
   }
 
   /** Everything works again: from every node, the owner can publish to every topic (L4). */
-  async #probe(): Promise<void> {
+  async probe(): Promise<void> {
     const { world, truth } = this
     for (const node of world.living) {
       const client = this.client(this.uids[0]!, node)

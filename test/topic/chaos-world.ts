@@ -87,6 +87,19 @@ export class ChaosWorld {
     return [...this.nodes.values()].filter((node) => node.up)
   }
 
+  /** The nodes that should have the rows of the group. */
+  holders(_id: number): ChaosNode[] {
+    return this.living
+  }
+
+  /** All nodes start, and each group gets a leader. */
+  async start(dice: Dice): Promise<void> {
+    for (let i = 1; i <= this.count; i++) await this.boot(i)
+    await this.time.run(100)
+    for (const group of this.groups) group.elect(1 + dice.below(this.count))
+    await this.time.run(300)
+  }
+
   async boot(index: NodeIndex): Promise<ChaosNode> {
     const before = this.nodes.get(index)
     const rows = before?.store.rows ?? new LeakyStore()
@@ -270,7 +283,7 @@ export class ChaosNode implements LinkEnd {
 }
 
 /** What is logged as an error is a bug. */
-function complaining(complaints: string[], node: NodeIndex): Logger {
+export function complaining(complaints: string[], node: NodeIndex): Logger {
   const logger: Logger = {
     ...silentLogger,
     error: (fields, message) => {

@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest'
+import { MovingStory } from './moving-story.ts'
+
+/** `CHAOS_SEED=n` plays one seed and says what happens; `CHAOS_SEEDS=a-b` plays others. */
+const { CHAOS_SEED, CHAOS_SEEDS = CHAOS_SEED } = process.env
+const factors = [1, 2, 3, 5]
+
+function seeds(): number[] {
+  if (CHAOS_SEEDS === undefined) return [3, 4]
+  const [from = 1, to = from] = CHAOS_SEEDS.split('-').map(Number)
+  return Array.from({ length: to - from + 1 }, (_, i) => from + i)
+}
+
+test.for(seeds())(
+  'P8: partitions move away and back while nodes fail, and nothing is lost or left: seed %i',
+  async (seed) => {
+    const story = new MovingStory(seed, factors[seed % factors.length]!)
+    story.run.trace = CHAOS_SEED !== undefined
+    expect(await story.play(100)).toEqual([])
+  },
+)
