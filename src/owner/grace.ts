@@ -4,6 +4,9 @@ import type { Cancel, Clock, Timers } from '../ports.ts'
 /** Tasks that run in one go. When a node has died, all its topics are due at the same moment. */
 export const maxDueAtOnce = 64
 
+/** Nodes need so long to report who is there, after a change of owner or a broken link, ms. */
+export const reportMs = 1_000
+
 export interface GraceDeps {
   readonly clock: Clock
   readonly timers: Timers

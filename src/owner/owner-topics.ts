@@ -9,7 +9,7 @@ import type { Clock, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import type { Events, Interest, PageMessage, Post, Reporting } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
-import { Grace } from './grace.ts'
+import { Grace, reportMs } from './grace.ts'
 import { OwnerTopic } from './owner-topic.ts'
 import type { OwnerTopicDeps } from './owner-topic.ts'
 
@@ -75,7 +75,9 @@ export class OwnerTopics {
 
   begin(partition: GroupId, term: Term): void {
     this.end(partition)
-    const grace = new Grace(this.#topicDeps)
+    // With less, each change of owner would end the calls of the partition.
+    const graceMs = Math.max(this.#topicDeps.graceMs, reportMs)
+    const grace = new Grace({ ...this.#topicDeps, graceMs })
     const topicDeps = { ...this.#topicDeps, grace }
     const owned: Owned = { term, topics: new Map(), topicDeps, isNew: true }
     this.#owned.set(partition, owned)

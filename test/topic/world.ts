@@ -41,6 +41,8 @@ export class World {
   readonly leaseMs: number
   /** Of each node. */
   readonly longAnswerBytes: number
+  /** Of presence. */
+  readonly graceMs: number
   /** The disks of all nodes are full. */
   isFull = false
   /** Of nodes. It gives each its boot id. */
@@ -59,7 +61,9 @@ export class World {
     startMs = 1_800_000_000_000,
     longAnswerBytes = Infinity,
     aheadMs: readonly number[] = [],
+    graceMs = 1_000,
   ) {
+    this.graceMs = graceMs
     this.longAnswerBytes = longAnswerBytes
     this.time = new VirtualTime(startMs)
     this.leaseMs = leaseMs
@@ -169,7 +173,7 @@ export class WorldNode {
       timers,
       logger: silentLogger,
       metrics: noMetrics,
-      presenceGraceMs: 1_000,
+      presenceGraceMs: world.graceMs,
       loginLeaseMs: world.leaseMs,
       longAnswerBytes: world.longAnswerBytes,
       heap,
