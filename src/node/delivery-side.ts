@@ -12,6 +12,7 @@ import type { TopicOwner } from '../owner/topic-owner.ts'
 import type { DeliveryOptions } from '../partition/deliveries.ts'
 import type { Receiver } from '../partition/receiver.ts'
 import { Badges } from '../push/badges.ts'
+import { reportMs } from '../owner/grace.ts'
 import { DeviceSender } from '../push/device-sender.ts'
 import { Fcm } from '../push/fcm.ts'
 import { NewChats } from '../push/new-chats.ts'
@@ -29,8 +30,8 @@ import { isDeviceOf } from '../session/devices.ts'
 import type { HttpRoute } from '../session/http-route.ts'
 import type { NodeDeps } from './running-node.ts'
 
-/** After a change of owner, nodes need so long to report who reads what, ms, besides the grace of presence. */
-const reportMs = 1_000
+/** Notices wait no longer for clients to come back after a change of owner, however long the grace of presence is, ms. */
+const maxReturnMs = 6_000
 /** A dead connection is noticed so long after its time is over, ms. */
 const noticeMs = 5_000
 
@@ -109,7 +110,7 @@ function pushOf(deps: DeliverySideDeps): PushSide | null {
   const receiver = new PushReceiver({
     ...shared,
     ...(badges && { onNotice: badges.raised }),
-    settleMs: graceMs + reportMs,
+    settleMs: Math.min(graceMs, maxReturnMs) + reportMs,
     idleMs: idleMs + noticeMs,
     reads: (topic, uid) => owner.reads(topic, uid),
     owns: (topic) => owner.owns(partitionOf(topic, partitions)),
