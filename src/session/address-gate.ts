@@ -27,11 +27,11 @@ export class AddressGate {
     })
   }
 
-  /** `nowMs`: monotonic. */
-  admits(address: string, nowMs: number): boolean {
+  /** `nowMs`: monotonic. `count`: as in {@link TokenBucket.take}. */
+  admits(address: string, nowMs: number, count = 1): boolean {
     if (this.#most === 0) return true
     const at = nowMs / this.#periodS // buckets count by the second
-    return this.#bucketOf(address, at).takeShared(this.#shared, address, this.#most, at)
+    return this.#bucketOf(address, at).takeShared(this.#shared, address, this.#most, at, count)
   }
 
   /** What was admitted has not happened, and does not count. */

@@ -84,18 +84,15 @@ export class SessionTable {
     return this.#requests.admits(uid, now)
   }
 
-  /** True if the user may send so many bytes to be stored. */
+  /** True if the user may send so many bytes to be stored. What is refused uses up nothing of the rate. */
   takes(uid: UserId, bytes: number, now: number): boolean {
     const entry = this.#byUser.get(uid)
     if (entry === undefined) return true
-    entry.sent += bytes
-    while (entry.sent >= countedBytes) {
-      entry.sent -= countedBytes
-      if (this.#pieces.admits(uid, now)) continue
-      entry.sent = countedBytes - 1
-      return false
-    }
-    return true
+    const sent = entry.sent + bytes
+    const pieces = Math.floor(sent / countedBytes)
+    const isTaken = pieces === 0 || this.#pieces.admits(uid, now, pieces)
+    entry.sent = isTaken ? sent % countedBytes : countedBytes - 1
+    return isTaken
   }
 
   remove(session: Session): void {

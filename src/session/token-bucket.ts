@@ -14,18 +14,27 @@ export class TokenBucket {
     this.#at = nowMs
   }
 
-  /** Takes a token. Returns false if there is none. `nowMs`: monotonic. */
-  take(perSecond: number, nowMs: number): boolean {
+  /**
+   * Takes `count` tokens. Returns false if there is none. If there are too few the rest is owed, so what is larger than a burst
+   * passes, too. `nowMs`: monotonic.
+   */
+  take(perSecond: number, nowMs: number, count = 1): boolean {
     this.#refill(perSecond, nowMs)
     if (this.#tokens < 1) return false
-    this.#tokens -= 1
+    this.#tokens -= count
     return true
   }
 
-  /** Takes a token of a limit that other processes keep, too, and tells them from time to time. `by`: as in SharedLimit. */
-  takeShared(shared: SharedLimit, by: string, perSecond: number, nowMs: number): boolean {
-    const isTaken = this.take(perSecond, nowMs)
-    if (isTaken) this.#unreported += 1
+  /** Takes tokens of a limit that other processes keep, too, and tells them from time to time. `by`: as in SharedLimit. */
+  takeShared(
+    shared: SharedLimit,
+    by: string,
+    perSecond: number,
+    nowMs: number,
+    count = 1,
+  ): boolean {
+    const isTaken = this.take(perSecond, nowMs, count)
+    if (isTaken) this.#unreported += count
     if (this.#unreported > 0 && this.#unreported >= perSecond * reportedShare) {
       shared.used(by, this.#unreported)
       this.#unreported = 0

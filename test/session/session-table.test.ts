@@ -55,6 +55,23 @@ describe('the table', () => {
     expect(sessions.takes(users[2]!, 5 * mib, 0)).toBe(true)
   })
 
+  test.for([
+    ['what is larger than the rate of an hour', 4 * 1024 * 1024],
+    ['a message of the usual largest size', 128 * 1024],
+  ] as const)('who tries every minute gets %s stored, at the lowest rate', ([, bytes]) => {
+    const perHour = 1024 * 1024
+    const pieces = new AddressGate(perHour / countedBytes, 3_600)
+    const sessions = new SessionTable(10, sessionMetrics(noMetrics), undefined, pieces)
+    const one = fake('one', 1)
+    sessions.identify(one)
+    const hours = 40
+    let taken = 0
+    for (let minute = 0; minute < hours * 60; minute++)
+      if (sessions.takes(one.uid, bytes, minute * 60_000)) taken += bytes
+    expect(taken).toBeGreaterThanOrEqual((hours - 1) * perHour)
+    expect(taken).toBeLessThanOrEqual((hours + 1) * perHour + bytes)
+  })
+
   test('a new login does not fill the rate of its user again', () => {
     const sessions = new SessionTable(5, sessionMetrics(noMetrics))
     let admitted = 0
