@@ -58,10 +58,11 @@ export class LongPoll implements ClientConnection {
     return this.#messages.length
   }
 
+  /** As in `SendQueue`, the message itself may exceed the bound in bytes. */
   push(bytes: Buffer): boolean {
     const { bounds, high } = this.#bounds
     const [frames, size] = [this.#messages.length + 1, this.#bytes + bytes.length]
-    const isOver = frames > bounds.frames || (size > bounds.bytes && frames > 1)
+    const isOver = frames > bounds.frames || this.#bytes >= bounds.bytes
     if (!this.#isOpen || isOver) return false
     this.#messages.push(bytes)
     this.#count(bytes.length)

@@ -75,3 +75,9 @@ test('above the bound of all, the client that has not polled for longest is cut'
     0,
   ])
 })
+
+test('as at a WebSocket, one message may exceed the bound, also behind others', () => {
+  const { poll } = opened()
+  const [small, large] = [Buffer.alloc(10), Buffer.alloc(bounds.bytes)]
+  expect([small, large, small].map((it) => poll.push(it))).toEqual([true, true, false])
+})
