@@ -242,8 +242,8 @@ export const serverPatches: readonly Patch[] = [
   {
     plants: 'K32',
     file: 'src/files/upload.ts',
-    find: "const committed = await this.#deps.order(file, { kind: 'file-commit', file: facts })",
-    replace: `const order = () => this.#deps.order(file, { kind: 'file-commit', file: facts })
+    find: 'const committed = await this.#deps.commits.commit(file, facts, keepers)',
+    replace: `const order = () => this.#deps.commits.commit(file, facts, keepers)
     if (planted('K32')) setTimeout(() => void order(), 600_000).unref()
     const committed = planted('K32') ? 'ok' : await order()`,
   },

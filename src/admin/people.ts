@@ -27,7 +27,7 @@ import { refusalOf, refusalOfUnanswered } from './admin-refusals.ts'
 import { randomPassword } from './random-password.ts'
 import { namedUser } from './named-user.ts'
 import { orderFrom } from './order-from.ts'
-import { Restorations } from './restorations.ts'
+import { type FileCommitter, Restorations } from './restorations.ts'
 import { Apps } from './apps.ts'
 import { PrivateNotes } from './private-notes.ts'
 import { seenMessage } from './seen-message.ts'
@@ -40,6 +40,7 @@ import type { WaitingDeliveriesDeps } from './waiting-deliveries.ts'
 export interface PeopleDeps {
   readonly topics: Pick<Topics, 'order'>
   readonly inspection: Inspection
+  readonly commits: FileCommitter
   /** An id for a new user. Throws if there is none now. */
   newUser(): UserId
   /** The text to store for a password. */
@@ -97,7 +98,7 @@ export class People {
 
   constructor(deps: PeopleDeps) {
     this.invitations = new SignUpInvitations(deps)
-    this.restorations = new Restorations(deps.topics)
+    this.restorations = new Restorations(deps.topics, deps.commits)
     const find = this.#find.bind(this)
     this.apps = new Apps({ ...deps, find })
     this.files = new UploadedFiles({ ...deps, find })

@@ -8,13 +8,14 @@ import { loginNameOf, loginOf } from '../chat/name.ts'
 import { isUnique } from '../chat/tag-list.ts'
 import { TopicState } from '../chat/topic-state.ts'
 import { UserRecord } from '../chat/user-record.ts'
+import { Unanswered } from '../edge/topics.ts'
 import type { Topics } from '../edge/topics.ts'
 import type { FileId } from '../ids/file-id.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AdminAnswer } from './administration.ts'
-import { refusalOf } from './admin-refusals.ts'
+import { refusalOf, refusalOfUnanswered } from './admin-refusals.ts'
 import type { AdminRefusal } from './admin-refusals.ts'
 import { orderFrom } from './order-from.ts'
 
@@ -22,6 +23,11 @@ import { orderFrom } from './order-from.ts'
 const maxSweeps = 100_000
 /** Nothing names the files of a topic until it is back. They are kept so long for that, ms. */
 const holdMs = 24 * 3_600_000
+
+/** Commits the manifest of a stored file, and sees to it that the right nodes have the bytes (files/file-commits.ts). */
+export interface FileCommitter {
+  commit(file: FileId, facts: FileFacts): Promise<EntityResponse | Unanswered>
+}
 
 /** A name by which a user logs in: here, or at another system. */
 interface SavedName extends Pick<LoginRecord, 'secret' | 'level'> {
@@ -53,9 +59,12 @@ function whyNot(answer: EntityResponse): AdminRefusal {
  */
 export class Restorations {
   readonly #topics: Pick<Topics, 'order'>
+  readonly #files: FileCommitter
 
-  constructor(topics: Pick<Topics, 'order'>) {
+  /** Without `files` only the manifest is committed. */
+  constructor(topics: Pick<Topics, 'order'>, files?: FileCommitter) {
     this.#topics = topics
+    this.#files = files ?? { commit: (id, file) => topics.order(id, { kind: 'file-commit', file }) }
   }
 
   /**
@@ -171,7 +180,9 @@ export class Restorations {
   /** The bytes of a file are there. */
   async file(file: FileId, facts: FileFacts, uid: UserId | ''): Promise<AdminAnswer<unknown>> {
     const begun = await orderFrom(this.#topics, file, { kind: 'file-begin', uid })
-    return begun.ok ? orderFrom(this.#topics, file, { kind: 'file-commit', file: facts }) : begun
+    if (!begun.ok) return begun
+    const value = await this.#files.commit(file, facts)
+    return value instanceof Unanswered ? refusalOfUnanswered(value.why, file) : { ok: true, value }
   }
 
   /** Null: there is no such account, or it was deleted. One that was erased is refused. */

@@ -268,6 +268,7 @@ export type EntityResponse =
   | FoundRow
   | LastEpoch
   | readonly TopicName[]
+  | readonly number[]
   | readonly Invitation[]
   | readonly AuditEntry[]
   | readonly AppKey[]

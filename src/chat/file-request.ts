@@ -11,9 +11,9 @@ export type FileRequest =
   | { readonly kind: 'file-begin'; readonly uid: UserId | ''; readonly holdMs?: number }
   /**
    * File: a majority of the nodes that store it have it. → 'ok' | 'gone' (too late: the upload was
-   * given up)
+   * given up). `namesVoters`: instead of 'ok' the owner names who votes in the partition after the commit.
    */
-  | { readonly kind: 'file-commit'; readonly file: FileFacts }
+  | { readonly kind: 'file-commit'; readonly file: FileFacts; readonly namesVoters?: true }
   /** File: it will not be committed. → true */
   | { readonly kind: 'file-give-up' }
   /** File: finds it. → FoundFile | 'coming' | null */

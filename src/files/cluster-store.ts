@@ -115,13 +115,13 @@ export class ClusterStore implements FileStore {
   begin(file: FileId): EarlyCopies | null {
     const { self, links } = this.#deps
     const up = new Set(this.#deps.reachable())
-    const others = this.#keepersOf(file).filter((node) => node !== self && up.has(node))
+    const others = this.keepersOf(file).filter((node) => node !== self && up.has(node))
     return links.begin(file, others)
   }
 
-  async keep(file: FileId, { path, reader, early }: Upload): Promise<boolean> {
+  async keep(file: FileId, { path, reader, early, nodes }: Upload): Promise<boolean> {
     const { self, copies, links, logger } = this.#deps
-    const keepers = this.#keepersOf(file)
+    const keepers = nodes ?? this.keepersOf(file)
     const others = keepers.filter((node) => node !== self)
     const sent = others.map(async (node) => {
       if (!this.#deps.reachable().includes(node)) return false // it would hold up the line
@@ -142,10 +142,13 @@ export class ClusterStore implements FileStore {
     return isKept
   }
 
-  placeOf(file: FileId): string {
-    return this.#keepersOf(file)
-      .toSorted((a, b) => a - b)
-      .join()
+  keepersOf(file: FileId): readonly NodeIndex[] {
+    return this.#deps.keepersOf(this.#deps.partitionOf(file))
+  }
+
+  isKeptBy(file: FileId, nodes: readonly NodeIndex[]): Promise<boolean> {
+    const answers = nodes.map(async (node) => (await this.#deps.links.has(node, file)) === true)
+    return atLeast(answers, majority(nodes.length))
   }
 
   read(file: FileId, facts: FileFacts, from: number, to: number): AsyncGenerator<Uint8Array> {
@@ -232,7 +235,7 @@ export class ClusterStore implements FileStore {
     damage.nextTry = Infinity
     try {
       // Of an upload that it only passes on, this node has no copy, and no round would forget it.
-      const isOwn = this.#keepersOf(file).includes(self) || (await copies.has(file))
+      const isOwn = this.keepersOf(file).includes(self) || (await copies.has(file))
       if (!isOwn) return void this.#toReplace.delete(file)
       const found = await this.#deps.ask(file, { kind: 'file-find' })
       const isFullTry = !this.#deps.space.isFull && !this.#deps.isAnyAway()
@@ -249,12 +252,8 @@ export class ClusterStore implements FileStore {
     }
   }
 
-  #keepersOf(file: FileId): readonly NodeIndex[] {
-    return this.#deps.keepersOf(this.#deps.partitionOf(file))
-  }
-
   #others(file: FileId): NodeIndex[] {
-    return fetchOrder(this.#deps, this.#keepersOf(file))
+    return fetchOrder(this.#deps, this.keepersOf(file))
   }
 
   /** Returns true if the copy is here now. If no other node has a whole one, it is put together from the good blocks of all. */
@@ -313,7 +312,7 @@ export class ClusterStore implements FileStore {
     const found = await this.#deps.ask(file, { kind: 'file-find' })
     if (found === null) return false
     // The table may have given the partition back since the visit began.
-    const keepers = this.#keepersOf(file)
+    const keepers = this.keepersOf(file)
     if (isKeeper || keepers.includes(this.#deps.self)) return true
     if (!isFound(found) || keepers.length === 0) return true
     for (const node of keepers) {

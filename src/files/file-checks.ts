@@ -6,6 +6,8 @@ export interface FileChecksDeps {
   /** How many there are in the cluster. */
   readonly partitions: number
   keepersOf(partition: GroupId): readonly NodeIndex[]
+  /** Who votes in the partition, as the replica of this node knows. Undefined: it is not a replica. */
+  votersOf(partition: GroupId): readonly NodeIndex[] | undefined
   /** Differs each time that the replica of this node is opened. Undefined: it is not a replica. */
   opened(partition: GroupId): number | undefined
   /** Index of the last log entry of the partition that this node has applied. Undefined: it is not a replica. */
@@ -14,9 +16,10 @@ export interface FileChecksDeps {
   committed(partition: GroupId): number | undefined
 }
 
-/** It holds as long as the keepers and the replica are the same. */
+/** It holds as long as the keepers, the voters and the replica are the same. */
 interface Check {
   readonly keepers: readonly NodeIndex[]
+  readonly voters: readonly NodeIndex[]
   readonly opened: number | undefined
   /** Rows that are applied up to here have all manifests from before the check. */
   readonly index: number
@@ -25,7 +28,7 @@ interface Check {
 
 /**
  * Knows in which partitions this node has compared its copies with all manifests, since it has started and since the
- * keepers have changed. In the others it may lack any file.
+ * keepers or voters have changed. In the others it may lack any file.
  */
 export class FileChecks {
   readonly #deps: FileChecksDeps
@@ -57,7 +60,8 @@ export class FileChecks {
     const keepers = this.#deps.keepersOf(partition)
     const index = keepers.includes(this.#deps.self) ? this.#deps.committed(partition) : undefined
     if (index === undefined) return undefined
-    const check = { keepers, opened: this.#deps.opened(partition), index, isDone: false }
+    const voters = this.#deps.votersOf(partition) ?? []
+    const check = { keepers, voters, opened: this.#deps.opened(partition), index, isDone: false }
     this.#checks.set(partition, check)
     return check
   }
@@ -65,9 +69,14 @@ export class FileChecks {
   #current(partition: GroupId): Check | undefined {
     const check = this.#checks.get(partition)
     if (check === undefined || check.opened !== this.#deps.opened(partition)) return undefined
-    const keepers = this.#deps.keepersOf(partition)
     const isSame =
-      keepers.length === check.keepers.length && keepers.every((it) => check.keepers.includes(it))
+      isSameNodes(check.keepers, this.#deps.keepersOf(partition)) &&
+      isSameNodes(check.voters, this.#deps.votersOf(partition) ?? [])
     return isSame ? check : undefined
   }
+}
+
+/** In any order. */
+export function isSameNodes(a: readonly NodeIndex[], b: readonly NodeIndex[]): boolean {
+  return a.length === b.length && a.every((node) => b.includes(node))
 }

@@ -1,6 +1,7 @@
 import type { FileFacts } from '../chat/ask.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import type { NodeIndex } from '../ids/node-index.ts'
 import type { FileAbout } from '../session/sent-file.ts'
 import { CopyReader } from './copy-reader.ts'
 import type { CopyWriter } from './copy-writer.ts'
@@ -16,6 +17,8 @@ export interface Upload {
   readonly type: string
   /** What `begin` returned, if the content was written there, too. */
   readonly early?: EarlyCopies | null
+  /** Who shall have it, instead of the keepers. */
+  readonly nodes?: readonly NodeIndex[] | undefined
 }
 
 /** What clients learn of a file. */
@@ -43,8 +46,10 @@ export interface FileStore {
    * as durable as messages are. The upload's path may be gone then.
    */
   keep(file: FileId, upload: Upload): Promise<boolean>
-  /** Where `keep` would store the file now. Only good for comparing. */
-  placeOf(file: FileId): string
+  /** The nodes to which `keep` would give the file now. */
+  keepersOf(file: FileId): readonly NodeIndex[]
+  /** True if the file outlasts the loss of all nodes but a majority of these. */
+  isKeptBy(file: FileId, nodes: readonly NodeIndex[]): Promise<boolean>
   /**
    * Yields content [from, to), in order. Use each chunk before you ask for the next, which may take its memory.
    * Throws {@link FileUnavailable}, perhaps in the middle.
@@ -75,8 +80,9 @@ export async function keepWritten(
   file: FileId,
   writer: CopyWriter,
   { hash, type }: Pick<FileFacts, 'hash' | 'type'>,
+  nodes?: readonly NodeIndex[],
 ): Promise<boolean> {
   const foot = await writer.finish()
   const reader = foot.hash === hash ? await CopyReader.open(writer.path) : null
-  return reader !== null && store.keep(file, { path: writer.path, reader, type })
+  return reader !== null && store.keep(file, { path: writer.path, reader, type, nodes })
 }

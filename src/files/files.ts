@@ -22,6 +22,7 @@ import { CopyScrub } from './copy-scrub.ts'
 import { Downloads } from './download.ts'
 import { FileChecks } from './file-checks.ts'
 import type { FileChecksDeps } from './file-checks.ts'
+import { FileCommits } from './file-commits.ts'
 import { FileRounds } from './file-rounds.ts'
 import type { RoundPauses } from './file-rounds.ts'
 import type { FileStore } from './file-store.ts'
@@ -74,6 +75,8 @@ export class Files implements ClientFiles {
   readonly routes: readonly HttpRoute[]
   /** For backups. */
   readonly stored: StoredFiles
+  /** For uploads, and for files that a restore brings back into the running cluster. */
+  readonly commits: FileCommits
   /** Takes files of clients, and of programs. */
   readonly uploads: Uploads
   readonly downloads: Downloads
@@ -99,7 +102,8 @@ export class Files implements ClientFiles {
         ? new ClusterStore({ ...deps, ...place, links: this.#links })
         : new S3Store({ ...deps, ...place, settings: deps.s3 })
     this.stored = new StoredFiles(copies, this.#store, deps.space)
-    this.uploads = new Uploads({ ...deps, store: this.#store })
+    this.commits = new FileCommits({ ...deps, store: this.#store })
+    this.uploads = new Uploads({ ...deps, store: this.#store, commits: this.commits })
     this.downloads = new Downloads({ ...deps, store: this.#store })
     this.#checks = new FileChecks(deps)
     this.#rounds = new FileRounds({

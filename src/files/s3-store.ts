@@ -119,8 +119,12 @@ export class S3Store implements FileStore {
     }
   }
 
-  placeOf(file: FileId): string {
-    return this.#keyOf(file)
+  keepersOf(): readonly [] {
+    return []
+  }
+
+  isKeptBy(): Promise<boolean> {
+    return Promise.resolve(true)
   }
 
   async *read(

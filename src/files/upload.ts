@@ -23,7 +23,8 @@ import { CopyReader } from './copy-reader.ts'
 import type { CopyWriter } from './copy-writer.ts'
 import type { EarlyCopies } from './early-copies.ts'
 import { answerCtrl, answerError } from './file-answer.ts'
-import { aboutFile, FileUnavailable, keepWritten } from './file-store.ts'
+import type { FileCommits } from './file-commits.ts'
+import { aboutFile } from './file-store.ts'
 import type { FileStore } from './file-store.ts'
 import { Intake } from './intake.ts'
 import { StrangerBudget } from './stranger-budget.ts'
@@ -55,6 +56,7 @@ export interface FileLimits {
 export interface UploadDeps {
   readonly copies: Copies
   readonly store: FileStore
+  readonly commits: FileCommits
   readonly space: { readonly isFull: boolean }
   readonly limits: FileLimits
   /** Data nodes that differ from this one in whether a bucket keeps the files. They would not find what it stores. */
@@ -277,7 +279,7 @@ export class Uploads {
     }
     if (refused !== null) return refused
     this.#deps.copies.disk.uploaded()
-    const place = store.placeOf(file)
+    const keepers = store.keepersOf(file)
     const isKept = await store.keep(file, { path: writer.path, reader, type, early })
     // Owners up to 0.3.31 let an erasure of the user pass over a file that is still coming.
     const revoked = isKept ? await this.#revoked(who) : 'no-owner'
@@ -286,31 +288,10 @@ export class Uploads {
       return revoked ?? 'no-owner'
     }
     const facts: FileFacts = { size: writer.size, type, hash, at: clock.now() }
-    const committed = await this.#deps.order(file, { kind: 'file-commit', file: facts })
+    const committed = await this.#deps.commits.commit(file, facts, keepers)
     if (committed instanceof Unanswered) return committed.why
     if (committed !== 'ok') return 'no-owner'
-    if (store.placeOf(file) !== place && !(await this.#keepAgain(file, facts))) return 'no-owner'
     return { url: fileUrl(file, extensionOf(type)), ...aboutFile(facts) }
-  }
-
-  /**
-   * For a file whose partition has moved before the commit. The new keepers may have checked their copies already, and then
-   * the old ones may be removed. Once is enough: the keepers after a later move find the manifest.
-   */
-  async #keepAgain(file: FileId, facts: FileFacts): Promise<boolean> {
-    const { copies, store } = this.#deps
-    const writer = await copies.begin()
-    try {
-      // The read uses the memory of its chunks again.
-      for await (const chunk of store.read(file, facts, 0, facts.size))
-        await writer.write(Buffer.from(chunk))
-      return await keepWritten(store, file, writer, facts)
-    } catch (error) {
-      if (error instanceof FileUnavailable) return false
-      throw error
-    } finally {
-      await writer.abort() // there is nothing to remove once the copy has its place
-    }
   }
 
   #refuse(call: HttpCall, error: ErrorCode, id?: string): void {

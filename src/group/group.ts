@@ -199,9 +199,9 @@ export class Group {
     return proposed
   }
 
-  /** Leaders: true while `proposeConfChange` would be refused because a change is under way. */
-  get confPending(): boolean {
-    return this.status().confPending
+  /** Who votes, by the last change that is committed here. In a joint phase: both halves. */
+  get voters(): readonly RaftId[] {
+    return this.#raft.voters
   }
 
   status(): RaftStatus {

@@ -133,6 +133,7 @@ export function filesOf(deps: FileSideDeps): Files {
     held: () => replicas.held.filter((group) => group !== metaGroup),
     applied: (partition) => replicas.get(partition)?.appliedIndex,
     opened: (partition) => replicas.get(partition)?.opened,
+    votersOf: (partition) => replicas.get(partition)?.voters,
     committed: (partition) => committedOf(replicas.get(partition)),
     ownedInTerm: (partition) =>
       topics.owner.owns(partition) ? replicas.get(partition)?.term : undefined,

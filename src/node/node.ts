@@ -147,16 +147,15 @@ export class FlotillaNode implements RunningNode {
       onRemoved: () => this.#expelled('removed', 'its own copy of the member list'),
     })
     this.#files = filesOf({ ...this.#parts(opened), placement: this.#cluster.placement })
-    this.#backups = backupSideOf({ ...this.#parts(opened), files: this.#files })
+    const parts = { ...this.#parts(opened), files: this.#files, deliveries: this.#deliveries }
+    this.#backups = backupSideOf(parts)
     this.administration = this.#makeAdministration()
     const newUser = () => this.#mint.user()
-    this.people = peopleOf({ ...this.#parts(opened), newUser, deliveries: this.#deliveries })
+    this.people = peopleOf({ ...parts, newUser })
     this.#mint = opened.mint
     this.#clients = new ClientSide({
-      ...this.#parts(opened),
-      deliveries: this.#deliveries,
+      ...parts,
       mint: this.#mint,
-      files: this.#files,
       administration: this.administration,
       ready: () => this.#draining === null && this.facts.isReady,
       reachesMajority: () => this.facts.reachesMajority,
@@ -254,6 +253,7 @@ export class FlotillaNode implements RunningNode {
       nodes: () => this.#others(),
       dataNodes: () => countDataMembers(this.#meta.state()),
       mayGrow: (partition) => this.#cluster.full.mayGrow(partition),
+      votersOf: (partition) => this.#replicas.get(partition)?.voters,
       logger: this.#deps.logger.child({ room: 'topic' }),
       presenceGraceMs: this.#config.options['presence-grace-ms'],
       loginLeaseMs: this.#config.options['login-lease-s'] * 1_000,

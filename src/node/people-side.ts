@@ -1,5 +1,6 @@
 import { People } from '../admin/people.ts'
 import type { NodeConfig } from '../config/config.ts'
+import type { Files } from '../files/files.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { hashPassword } from '../session/password.ts'
 import { defaultSessionOptions } from '../session/session-options.ts'
@@ -12,6 +13,7 @@ export interface PeopleSideDeps {
   readonly node: NodeDeps
   readonly topics: TopicLayer
   readonly deliveries: DeliverySide
+  readonly files: Pick<Files, 'commits'>
   readonly partitions: number
   readonly newUser: () => UserId
 }
@@ -30,5 +32,7 @@ export function peopleOf(deps: PeopleSideDeps): People {
     owned: () => (isConfigured ? owner.led.flatMap((partition) => partition.deliveries ?? []) : []),
   }
   const { clock } = node
-  return new People({ topics: hub, inspection: hub.inspection, newUser, hash, clock, deliveries })
+  const { inspection } = hub
+  const { commits } = deps.files
+  return new People({ topics: hub, inspection, commits, newUser, hash, clock, deliveries })
 }

@@ -36,6 +36,8 @@ export interface TopicLayerDeps {
   dataNodes(): number
   /** False: the disks of the partition are full. */
   mayGrow(partition: GroupId): boolean
+  /** Who votes in the partition now. Undefined: this node is not a replica. */
+  votersOf(partition: GroupId): readonly NodeIndex[] | undefined
   readonly clock: Clock
   readonly timers: Timers
   readonly logger: Logger

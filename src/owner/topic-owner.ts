@@ -47,6 +47,8 @@ export interface TopicOwnerDeps extends RevocationsDeps, LargeAnswersDeps, Overh
   owned(partition: GroupId, term: Term): void
   /** False: the disks of the partition are full, so nothing that grows is taken. */
   mayGrow(partition: GroupId): boolean
+  /** Who votes in the partition now. Undefined: this node is not a replica. */
+  votersOf(partition: GroupId): readonly NodeIndex[] | undefined
   readonly clock: Clock
   readonly timers: Timers
   readonly logger: Logger
@@ -275,7 +277,10 @@ export class TopicOwner implements PartitionListener {
     const cameAt = this.#clock.monotonic()
     partition.ask(entity, ask, {
       released: (result, receipts) => {
-        const { response, events } = result
+        const { events } = result
+        // Only now: the voters may have changed between the rule and its commit.
+        const namesVoters = 'namesVoters' in ask && result.response === 'ok'
+        const response = (namesVoters ? this.#deps.votersOf(partition.id) : null) ?? result.response
         this.#revocations.tell(result)
         const send = (): void => {
           const answer = [topicKinds.entityResponse, call, response] as const

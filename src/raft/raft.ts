@@ -235,6 +235,11 @@ export class Raft {
     return this.#core.leader?.find(id)?.isSpare === true
   }
 
+  get voters(): readonly RaftId[] {
+    const { voters, outgoing } = this.#core.conf
+    return outgoing.length === 0 ? voters : [...new Set([...voters, ...outgoing])]
+  }
+
   status(): RaftStatus {
     return statusOf(this.#core)
   }

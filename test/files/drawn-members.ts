@@ -20,9 +20,9 @@ interface Member {
 }
 
 /**
- * Nodes join, are drained, are taken back, and are removed, alive or dead. Each hears of a new table in its own time. The real
- * `FileKeepers` says who may go, and nobody says `--lose-files`. The topics stay on all three machines: one that is no member is an
- * edge with an empty disk.
+ * Nodes join, are drained, are taken back, and are removed, alive or dead. Each hears of a new table in its own time, and
+ * the voters follow in theirs. The real `FileKeepers` says who may go, and nobody says `--lose-files`. The topics stay on all three
+ * machines: one that is no member is an edge with an empty disk.
  */
 export class ChangingNodes extends FileNodes {
   protected readonly world: World
@@ -31,9 +31,11 @@ export class ChangingNodes extends FileNodes {
   readonly #replicationFactor: number
   /** By node. */
   readonly #known = new Map<number, Table>()
+  /** By node, monotonic ms: it hears of no table before. */
+  readonly #deafUntil = new Map<number, number>()
   readonly #wrongs: string[] = []
-  /** Files that were committed by a node that had not heard of the latest table. */
-  readonly #ofStaleNodes = new Set<string>()
+  /** Files whose last copy was removed before their upload had an answer. */
+  readonly #unanswered: FileId[] = []
   #table: Table = { version: 0, partitions: [] }
   #removals = 0
 
@@ -44,6 +46,7 @@ export class ChangingNodes extends FileNodes {
     this.#replicationFactor = dice.pick([1, 1, 2, 3])
     for (const node of nodes.slice(dice.below(2))) this.#join(node)
     for (const node of nodes) this.#known.set(node, this.#table)
+    world.voters = [...this.keepers]
   }
 
   /** The same story, with the moves of these nodes and what must hold for them. */
@@ -94,6 +97,7 @@ export class ChangingNodes extends FileNodes {
       await remove(this.dice.chance(50))
     }
     return [
+      this.#unheardDrain(node, () => become('draining'), story),
       [`${node} drains while people upload, and is removed after ${ms}`, overtake],
       [`${node} drains, and is removed after ${ms}`, () => (become('draining'), remove(false))],
       [`${node} drains for ${ms}`, regret],
@@ -103,12 +107,28 @@ export class ChangingNodes extends FileNodes {
     ]
   }
 
-  /** All is quiet. So no node may lack a copy or name a problem. */
-  protected async wrongs(_ledger: Ledger): Promise<string[]> {
+  /** One node hears nothing of a drain, and sends its uploads to the old keepers when the new ones have checked their copies. */
+  #unheardDrain(node: number, drain: () => void, story: DrawnFiles): Move {
+    const at = this.dice.pick(nodes)
+    const play = async (): Promise<void> => {
+      this.#deafUntil.set(at, this.world.time.monotonic() + 6_000)
+      drain()
+      await pass(this.world, 3_500)
+      this.holdCommits(this.dice.pick([0, 0, 1_500]))
+      for (let left = 3; left > 0; left--) void story.upload('', at)
+      for (let turns = 0; turns < 4; turns++) await pass(this.world, 0)
+      this.#remove(node, true, story)
+    }
+    return [`${node} drains, ${at} does not hear it and uploads, ${node} is removed as dead`, play]
+  }
+
+  /** All is quiet. So no node may lack a copy or name a problem, unless an upload has failed because its copies were removed. */
+  protected async wrongs({ manifests }: Ledger): Promise<string[]> {
+    const isExcused = this.#unanswered.some((it) => manifests.get(it)?.file !== undefined)
     const unsettled = (): string[] =>
       nodes.flatMap((node) => {
         const { lacking, problem } = this.at(node)!
-        return lacking.length > 0 || problem !== ''
+        return lacking.length > 0 || (problem !== '' && !isExcused)
           ? [`${node} lacks ${lacking.join()} ${problem}`]
           : []
       })
@@ -133,12 +153,9 @@ export class ChangingNodes extends FileNodes {
       held: () => usual.held().filter((id) => keepersOf(id).includes(self) || node.owner.owns(id)),
       // A machine that joins again has its old index, and so would pass for the keeper that it was.
       opened: () => this.#removals,
-      order: async (file, ask) => {
-        const answer = await (isOver() ? never : usual.order(file, ask))
-        const isStale = this.#known.get(self) !== this.#table
-        if (ask.kind === 'file-commit' && isStale) this.#ofStaleNodes.add(file)
-        return answer
-      },
+      order: (file, ask) => (isOver() ? never : usual.order(file, ask)),
+      votersOf: (id) => this.world.voters[id],
+      committed: (id) => (this.world.voters[id]!.includes(self) ? usual.committed(id) : undefined),
       bulk: {
         openBulk: (to, header) => {
           const [sink, member] = [usual.bulk.openBulk(to, header), this.#members.get(to)]
@@ -167,13 +184,17 @@ export class ChangingNodes extends FileNodes {
         .map(([node]) => node)
         .toSorted((a, b) => a - b)
     }
+    const follow = (): unknown => (this.world.voters = [...this.keepers])
+    this.world.time.after(this.dice.pick([0, 0, 300, 2_500]), follow)
     const partitions = this.keepers.slice(1).map((replicas) => ({ replicas }))
     const table = (this.#table = { version: this.#table.version + 1, partitions })
-    for (const node of this.#known.keys())
-      this.world.time.after(this.dice.pick([0, 0, 300, 2_500]), () => {
+    for (const node of this.#known.keys()) {
+      const deafMs = (this.#deafUntil.get(node) ?? 0) - this.world.time.monotonic()
+      this.world.time.after(Math.max(deafMs, this.dice.pick([0, 0, 300, 2_500])), () => {
         if (this.#known.get(node)!.version < table.version) this.#known.set(node, table)
         this.#reportOf(node)
       })
+    }
   }
 
   #reportOf(node: number): FileReport | undefined {
@@ -192,11 +213,11 @@ export class ChangingNodes extends FileNodes {
     if (new FileKeepers(this.#table, reports).dependOn(member).length > 0) return
     const isLast = (file: FileId): boolean => this.holders(file).join() === `${node}`
     const last = [...story.ledger.manifests].filter(([file, it]) => !it.isTakenDown && isLast(file))
-    // Nothing is promised before the answer. For the rest see the limit in docs/operating/files.md.
-    const isAtRisk = (file: FileId) => !story.isAnswered(file) || this.#ofStaleNodes.has(file)
+    // Nothing is promised before the answer, except by a node that has heard that it must hand over its copies.
     const isHeard = reports.get(node)?.tableVersion === this.#table.version
-    if (!isHeard && last.some(([file]) => isAtRisk(file))) return
-    this.#wrongs.push(...last.map(([file]) => `${node} has gone with the last copy of ${file}`))
+    const owed = last.filter(([file]) => isHeard || story.isAnswered(file))
+    this.#wrongs.push(...owed.map(([file]) => `${node} has gone with the last copy of ${file}`))
+    this.#unanswered.push(...last.map(([file]) => file))
     this.#members.delete(node)
     this.#removals++
     this.#place()

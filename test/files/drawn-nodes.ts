@@ -145,6 +145,7 @@ export class FileNodes {
       held: () => world.groups.slice(1).map(({ id }) => id),
       applied: committed,
       opened: () => 1,
+      votersOf: () => undefined,
       committed,
       ownedInTerm: (id) => (node.owner.owns(id) ? world.groups[id]!.term : undefined),
       ask: (entity, ask) => hub.ask(entity, ask),

@@ -41,7 +41,7 @@ const seeds = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
 
 test.for([
   ['a file stays just as long as it is named', files, 2],
-  ['so it does while nodes come and go', keptBy(ChangingNodes), 17],
+  ['so it does while nodes come and go', keptBy(ChangingNodes), 15],
   ['so it does in a bucket that fails', keptBy(BucketNodes), 23],
 ] as const)('%s', { timeout: 600_000 }, async ([, tell, usual]) => {
   const [first = usual, last = first] = seeds

@@ -93,13 +93,15 @@ test('a partition without files is read again when it has changed', async () => 
   expect(reads.slice(0, 9)).toEqual([1, 2, 3, 2, 3, 1, 2, 3, 2])
 })
 
-test('a partition is checked as soon as its rows are here, and again with other keepers or rows', async () => {
+test('a partition is checked as soon as its rows are here, and again with other keepers, voters or rows', async () => {
   const time = new VirtualTime()
   const now = { keepers: [2], opened: 1, applied: 0, committed: undefined as number | undefined }
+  let voters = [1, 2]
   const checks = new FileChecks({
     self: 1,
     partitions: 1,
     keepersOf: () => now.keepers,
+    votersOf: () => voters,
     opened: () => now.opened,
     applied: () => now.applied,
     committed: () => now.committed,
@@ -121,6 +123,8 @@ test('a partition is checked as soon as its rows are here, and again with other 
   expect(await after({ keepers: [1, 2], applied: 12 })).toEqual([false, false])
   expect(await after({ keepers: [1, 3] })).toEqual([true, false])
   expect(await after({ opened: 2 })).toEqual([true, false])
+  voters = [1, 3]
+  expect(await after({})).toEqual([true, false])
   rounds.close()
 })
 

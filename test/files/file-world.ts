@@ -195,6 +195,7 @@ export class FileWorld {
       held: () => (this.keepers.includes(self) ? [1, 2, 3, 4] : []),
       applied: () => undefined,
       opened: () => 1,
+      votersOf: () => undefined,
       committed: () => 0,
       isAnyAway: () => [...this.nodes.values()].some(({ isUp }) => !isUp),
       ownedInTerm: () => (this.keepers[0] === self ? 1 : undefined),

@@ -3,12 +3,17 @@ import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { anna, FileWorld } from './file-world.ts'
 
-/** Uploads at node 1, where no round runs. `meanwhile` happens when the keepers have the file, before its commit. */
-async function upload(world: FileWorld, size: number, meanwhile: () => unknown) {
+/**
+ * Uploads at node 1, where no round runs. `meanwhile` happens when the keepers have the file, before its commit. Without
+ * `voters` the owner is of 0.3.33.
+ */
+async function upload(world: FileWorld, size: number, meanwhile: () => unknown, voters?: number[]) {
   const ask = world.ask.bind(world)
-  world.ask = (entity, request) => {
-    if (request.kind === 'file-commit') meanwhile()
-    return ask(entity, request)
+  world.ask = async (entity, request) => {
+    if (request.kind !== 'file-commit') return ask(entity, request)
+    meanwhile()
+    const answer = await ask(entity, request)
+    return voters ?? answer
   }
   const sent = { body: Readable.from([randomBytes(size)]), address: 'a', size, type: '' }
   return world.nodes.get(1)!.files.uploads.takeFor({ uid: anna, serial: 1 }, sent)
@@ -43,3 +48,22 @@ test('it is not stored again if only the order of its keepers has changed', asyn
   await upload(world, 9, () => (world.keepers = [3, 2]))
   expect([...world.posted]).toEqual([])
 })
+
+test.for([
+  [[1], [2], [1, 2]],
+  [[2], [1], [1, 2]],
+  [[2], [2, 3], [2, 3]],
+  [
+    [1, 2],
+    [1, 2, 3],
+    [1, 2],
+  ],
+])(
+  'by an old table it goes to %j. With voters %j it is on %j',
+  async ([table, voters, holders]) => {
+    await using world = await FileWorld.of(3)
+    world.keepers = table!
+    const { url } = (await upload(world, 9, () => {}, voters)) as { url: string }
+    expect(await world.holders(url)).toEqual(holders)
+  },
+)

@@ -213,14 +213,14 @@ async function remove(id: number, deaf: number): Promise<void> {
   const { id: leader } = await cluster.elected()
   const proposed = cluster.group(leader).proposeConfChange(steps({ kind: 'remove', id }))
   expect(proposed.error).toBeUndefined()
-  expect(cluster.group(leader).confPending).toBe(true)
+  expect(cluster.group(leader).status().confPending).toBe(true)
   expect(cluster.group(leader).proposeConfChange(steps({ kind: 'remove', id }))).toEqual({
     error: 'pending-conf-change',
   })
   const others = [1, 2, 3, 4, 5].filter((node) => node !== deaf)
   const isGone = (node: number): boolean => !cluster.group(node).status().config.voters.includes(id)
   await cluster.time.until(() => others.every(isGone), `${id} is removed`)
-  await cluster.time.until(() => !cluster.group(leader).confPending, 'it is over')
+  await cluster.time.until(() => !cluster.group(leader).status().confPending, 'it is over')
   expect(cluster.group(deaf).proposeConfChange(steps({ kind: 'remove', id }))).toEqual({
     error: 'not-leader',
   })

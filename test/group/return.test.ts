@@ -31,7 +31,7 @@ async function order(...steps: ConfChange['steps']): Promise<void> {
   const lead = (await cluster.elected()).id
   const isTaken = (): boolean => cluster.group(lead).proposeConfChange(what).error === undefined
   await cluster.time.until(isTaken, 'the change is taken')
-  await cluster.time.until(() => !cluster.group(lead).confPending, 'it is over')
+  await cluster.time.until(() => !cluster.group(lead).status().confPending, 'it is over')
 }
 
 async function open(id: number): Promise<void> {

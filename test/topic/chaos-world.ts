@@ -201,6 +201,7 @@ export class ChaosNode implements LinkEnd {
       dataNodes: () => world.count,
       waitingBytes: () => this.waitingBytes,
       mayGrow: () => this.mayGrow,
+      votersOf: () => undefined,
       clock: time,
       timers,
       logger: complaining(world.complaints, index),

@@ -45,6 +45,8 @@ export class World {
   readonly graceMs: number
   /** The disks of all nodes are full. */
   isFull = false
+  /** What owners take for the voters, by partition. Missing: they name none. */
+  voters: (readonly NodeIndex[])[] = []
   /** Of nodes. It gives each its boot id. */
   starts = 0
   /** They hear of each node that has started again. */
@@ -169,6 +171,7 @@ export class WorldNode {
       dataNodes: () => world.nodes.length,
       waitingBytes: (to) => world.waiting.get(`${index} ${to}`) ?? 0,
       mayGrow: () => !world.isFull,
+      votersOf: (id) => world.voters[id],
       clock: this.clock,
       timers,
       logger: silentLogger,
