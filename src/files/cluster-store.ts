@@ -311,10 +311,9 @@ export class ClusterStore implements FileStore {
   async #isNeeded(file: FileId, isKeeper: boolean): Promise<boolean> {
     const found = await this.#deps.ask(file, { kind: 'file-find' })
     if (found === null) return false
-    // The table may have given the partition back since the visit began.
     const keepers = this.keepersOf(file)
-    if (isKeeper || keepers.includes(this.#deps.self)) return true
-    if (!isFound(found) || keepers.length === 0) return true
+    if (isKeeper || !isFound(found) || keepers.length === 0) return true
+    // This node may be a keeper again by now. Then it asks itself, and `whileLeaving` does not say yes.
     for (const node of keepers) {
       if ((await this.#deps.links.has(node, file)) !== true) return true
     }
