@@ -7,7 +7,6 @@ import { isExternalId } from '../session/external-ids.ts'
 export type AdminRefusal =
   | MetaRefusal
   | MetaFailure
-  | 'endangers-files'
   | 'bad-validity'
   | 'disk-full'
   | 'secret-spreads'

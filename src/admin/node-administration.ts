@@ -1,5 +1,4 @@
 import type { AddMember, MetaCommand } from '../meta/command.ts'
-import { FileKeepers } from '../meta/file-keepers.ts'
 import { joinTokenHash } from '../meta/join-token.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { dataMembers, joinedDataMembers, liveMembers, memberNamed } from '../meta/meta-state.ts'
@@ -147,13 +146,12 @@ export class NodeAdministration implements Administration {
     // An edge holds nothing, so it needs no drain.
     const isEdge = role === 'edge'
     if (!isEdge && this.#isLastHolder(index)) return refusalOf('last-member', node)
-    const command = { kind: 'remove-member', index, expect, force: force || isEdge } as const
+    const how = { force: force || isEdge, keepsFiles: !loseFiles }
+    const command = { kind: 'remove-member', index, expect, ...how } as const
     const view = { state: this.#deps.meta.state() as MetaState, reports: this.#deps.reports() }
     // The leader looks as well, unless it runs an older version.
     const fault = removalFault(view, command)
     if (fault !== null) return refusalOf(fault, node)
-    const atRisk = new FileKeepers(view.state.table, view.reports).dependOn(found)
-    if (atRisk.length > 0 && !loseFiles) return refusalOf('endangers-files', node)
     return this.#submit(command, node, () => null)
   }
 

@@ -34,7 +34,7 @@ export function nodesReport(
 ): NodesReport {
   const leaders = leadersOf([...reports].map(([node, { leads }]) => ({ node, leads })))
   leaders.delete(metaGroup)
-  const keepers = new FileKeepers(state.table, reports)
+  const keepers = new FileKeepers(state, reports)
   const lackedBy = (node: NodeIndex): GroupId[] => (isUp(node) ? keepers.lackedBy(node) : [])
   const nodes = liveMembers(state).map((member): MemberProgress => {
     const { index, name, address, clientAddress, zone } = member

@@ -41,6 +41,8 @@ export type MetaCommand =
       readonly index: NodeIndex
       readonly expect: MemberState
       readonly force: boolean
+      /** The leader refuses it while files might be lost with the node. Nodes up to 0.3.33 neither say nor heed that. */
+      readonly keepsFiles?: boolean
     }
   | {
       readonly kind: 'new-token'
@@ -106,6 +108,7 @@ export type MetaRefusal =
    * the log (removal.ts).
    */
   | 'endangers'
+  | 'endangers-files'
   | 'too-few-copies'
 
 /** `value`: the index that add-member grants, or the new version of set-table. Otherwise 0. */

@@ -1,21 +1,26 @@
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Table } from '../ring/table.ts'
-import type { ClusterMember } from './meta-state.ts'
+import { liveMembers } from './meta-state.ts'
+import type { ClusterMember, MetaState } from './meta-state.ts'
 import type { NodeReport } from './node-report.ts'
 
 export type FileReport = Pick<NodeReport, 'tableVersion' | 'files' | 'lacks'>
 
-/** Where the files of clients are, by the reports of the nodes. A report from before this table says nothing. */
+/**
+ * Where the files of clients are, by the reports of the nodes. A report by another table says nothing. Nor does that of a removed
+ * node, which may still be fresh: its files have gone with it.
+ */
 export class FileKeepers {
   readonly #table: Table
   readonly #said = new Map<NodeIndex, Record<'left' | 'lacks', ReadonlySet<GroupId>>>()
 
-  constructor(table: Table, reports: ReadonlyMap<NodeIndex, FileReport>) {
-    this.#table = table
-    for (const [node, { tableVersion, files, lacks }] of reports) {
-      if (tableVersion < table.version) continue
-      this.#said.set(node, { left: new Set(files), lacks: new Set(lacks) })
+  constructor(state: MetaState, reports: ReadonlyMap<NodeIndex, FileReport>) {
+    this.#table = state.table
+    for (const { index } of liveMembers(state)) {
+      const report = reports.get(index)
+      if (report?.tableVersion !== state.table.version) continue
+      this.#said.set(index, { left: new Set(report.files), lacks: new Set(report.lacks) })
     }
   }
 

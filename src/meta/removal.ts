@@ -4,6 +4,7 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { isMajority } from '../majority.ts'
 import { placed } from '../ring/table.ts'
 import type { MetaCommand } from './command.ts'
+import { FileKeepers } from './file-keepers.ts'
 import { confMembers, isBusy, isUp, memberOf, sceneOf } from './group-scene.ts'
 import type { Led, PlacementView, Scene } from './group-scene.ts'
 import { dataMembers, memberAt } from './meta-state.ts'
@@ -19,7 +20,7 @@ const noLimits = { maxMoves: 0, maxMovesPerNode: 0, maxLagEntries: 0 }
 /** A command that takes from a node what it holds: a drain, or the removal after it. */
 export type Removal = Extract<MetaCommand, { kind: 'set-state' | 'remove-member' }>
 
-export type RemovalFault = 'still-holds' | 'endangers' | 'too-few-copies'
+export type RemovalFault = 'still-holds' | 'endangers' | 'endangers-files' | 'too-few-copies'
 
 export function isRemoval(command: MetaCommand): command is Removal {
   return command.kind === 'remove-member' || isDrain(command)
@@ -33,6 +34,18 @@ function isDrain(command: MetaCommand): boolean {
 export function removalFault(view: RemovalView, command: Removal): RemovalFault | null {
   const member = memberAt(view.state, command.index)
   if (member === undefined || member.state === 'removed') return null
+  const fault = replicaFault(view, command, member)
+  if (fault !== null || command.kind !== 'remove-member' || command.keepsFiles !== true)
+    return fault
+  const atRisk = new FileKeepers(view.state, view.reports).dependOn(member)
+  return atRisk.length > 0 ? 'endangers-files' : null
+}
+
+function replicaFault(
+  view: RemovalView,
+  command: Removal,
+  member: ClusterMember,
+): RemovalFault | null {
   if (member.role === 'edge') {
     return command.kind === 'remove-member' && heldBy(view, member.index).length > 0
       ? 'still-holds'

@@ -210,7 +210,9 @@ export class ChangingNodes extends FileNodes {
       if (report !== undefined) reports.set(it, report)
     }
     const member = { index: node, state: this.#members.get(node)!.state } as ClusterMember
-    if (new FileKeepers(this.#table, reports).dependOn(member).length > 0) return
+    const members = [...this.#members].map(([index, { state }]) => ({ index, state }))
+    const state = { table: this.#table, members } as never
+    if (new FileKeepers(state, reports).dependOn(member).length > 0) return
     const isLast = (file: FileId): boolean => this.holders(file).join() === `${node}`
     const last = [...story.ledger.manifests].filter(([file, it]) => !it.isTakenDown && isLast(file))
     // Nothing is promised before the answer, except by a node that has heard that it must hand over its copies.
