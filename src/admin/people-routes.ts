@@ -166,7 +166,7 @@ function find(
   what: 'users' | 'groups',
   { query }: RouteRequest,
 ): Promise<AdminAnswer<unknown>> {
-  return people.find(what, query['text'] ?? '', query['after'] ?? '')
+  return people.find(what, query['text'] ?? '', query['after'] ?? '', query['unfinished'] === 'yes')
 }
 
 /** A whole number of a query. What is none counts as `otherwise`. */

@@ -150,11 +150,12 @@ export class People {
     what: 'users' | 'groups',
     text: string,
     after: string,
+    withUnfinished = false,
   ): Promise<AdminAnswer<FoundPage>> {
     const [partition, name = ''] = after.split(' ')
     const place = { partition: Number(partition) || 1, name: parseTopicName(name) ?? '' }
     const isWanted = (one: FoundAccount | FoundGroup): boolean => hasText(one, text)
-    const page = await this.#deps.inspection.list(what, place, isWanted, pageRows)
+    const page = await this.#deps.inspection.list(what, place, isWanted, pageRows, withUnfinished)
     if (page === undefined) return refusalOf('no-owner')
     const { found, next } = page
     const value = { found, next: next === null ? null : `${next.partition} ${next.name}` }

@@ -60,6 +60,8 @@ export interface FoundGroup {
   readonly channel: boolean
   /** People may have visited it (open-group.ts). Nodes up to 0.3.7 do not say it. */
   readonly open?: boolean
+  /** It is not there, but a restore has written messages of it. Only for who asks; nodes up to 0.3.33 list none. */
+  readonly isUnfinished?: true
 }
 
 /** A topic as administrators see it. */

@@ -189,6 +189,9 @@ export class Conversation implements Entity {
   /** An account that was deleted first no longer knows its topics, so each is told here that it is erased. */
   #eraseTraces(ask: EraseTraces, env: Env): EntityResult {
     if (ask.erased !== true) return this.#tellingFiles(moderate(this.#state, ask, env))
+    const s = this.#state
+    // A restore that broke off may have written messages. No chat of this user can come back to finish it.
+    if (!s.live && s.kind !== 'grp' && this.#concerns(ask.uid)) s.eraseRows([[1, s.head.seq + 1]])
     const fact = { kind: 'user-state', uid: ask.uid, state: 'del', erased: true } as const
     return { ...this.fact(fact, env), response: true }
   }

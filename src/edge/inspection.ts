@@ -60,20 +60,21 @@ export class Inspection {
   /**
    * At most `most` users, groups or files behind a place, in the order of partitions and ids: so whoever is there all the time is
    * listed once, whatever comes and goes meanwhile. A page may have fewer, or none, and yet not be the last. Undefined: no answer in time,
-   * or an owner does not know this list.
+   * or an owner does not know this list. `withUnfinished`: also groups whose restore is not finished.
    */
   async list<W extends keyof AdminLists>(
     what: W,
     { partition, name }: ListPlace,
     isWanted: (one: AdminLists[W]) => boolean,
     most: number,
+    withUnfinished = false,
   ): Promise<ListPage<AdminLists[W]> | undefined> {
     const found: AdminLists[W][] = []
     const end = partition + partitionsPerPage
     let lookedAt = 0
     while (partition <= this.partitions) {
       if (lookedAt >= maxLookedAt || partition === end) return { found, next: { partition, name } }
-      const page = await this.#entities(partition, what, name)
+      const page = await this.#entities(partition, what, name, withUnfinished)
       if (page === undefined) return undefined
       const [some, last] = page
       for (const one of some as readonly AdminLists[W][]) {
@@ -98,6 +99,7 @@ export class Inspection {
     partition: GroupId,
     what: keyof AdminLists,
     after: string,
+    withUnfinished = false,
   ): Promise<[readonly AdminLists[keyof AdminLists][], string | null] | undefined> {
     const answer = await this.#call(partition, (call) => [
       topicKinds.list,
@@ -106,6 +108,7 @@ export class Inspection {
       what,
       after,
       what === 'files' ? 0 : limits.maxHistoryPage,
+      withUnfinished,
     ])
     if (answer instanceof Unanswered) return undefined
     return answer[0] === topicKinds.listed && answer[3] !== '' ? [answer[2], answer[3]] : undefined

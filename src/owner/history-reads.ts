@@ -161,13 +161,19 @@ export class OwnerReads {
 
   /** Users or groups, with everything that was committed before the call. */
   list(from: NodeIndex, m: ListEntities, partition: Partition): void {
-    const [, call, , what, after, limit] = m
+    const [, call, , what, after, limit, withUnfinished] = m
     partition.ask(anybody, confirmation, {
       released: (_result, _receipts, index) => {
         const find = (rows: PartitionRows): Promise<Listing> =>
           what === 'files'
             ? listUploads(rows, after)
-            : listEntities(rows, what, after, Math.min(limit, limits.maxHistoryPage))
+            : listEntities(
+                rows,
+                what,
+                after,
+                Math.min(limit, limits.maxHistoryPage),
+                withUnfinished,
+              )
         this.#read({ from, call, partition }, index, find, ({ found, last }) =>
           this.#post(from, [topicKinds.listed, call, found, last]),
         )

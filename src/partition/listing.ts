@@ -8,7 +8,7 @@ import { decodeManifest, isFilePublic } from '../chat/file-manifest.ts'
 import { isObject } from '../chat/json-merge.ts'
 import { fromJsonRow, ifReadable } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
-import { decodeDescription, decodeHead } from '../chat/topic-rows.ts'
+import { decodeDescription, decodeHead, selfKeys } from '../chat/topic-rows.ts'
 import type { Account } from '../chat/user-record.ts'
 import { fileIdFromBytes } from '../ids/file-id.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
@@ -38,12 +38,14 @@ const rowsOfEach = { users: 1, groups: 2 } as const
 /**
  * Lists the users or the groups of a partition behind `after`, in the order of their keys. It looks at
  * `limit` entities, with one short read for each. Deleted groups are left out, and so are accounts that cannot be parsed.
+ * `withUnfinished`: groups whose restore is not finished are not.
  */
 export async function listEntities(
   rows: PartitionRows,
   what: 'users' | 'groups',
   after: string,
   limit: number,
+  withUnfinished = false,
 ): Promise<Listing> {
   const found: (FoundAccount | FoundGroup)[] = []
   const range = what === 'users' ? accountRange : groupTopicsRange
@@ -57,9 +59,34 @@ export async function listEntities(
     const self = next.flatMap(([key, value]) => selfRow(entity, key, value))
     const it = ifReadable(() => (what === 'users' ? accountOf : groupOf)(last, self)) ?? null
     if (it !== null) found.push(it)
+    else if (withUnfinished && what === 'groups' && (await isUnfinished(rows, entity, self)))
+      found.push({ ...unknownGroup, topic: last as TopicName, isUnfinished: true })
     from = behindEntity(entity)
   }
   return { found, last }
+}
+
+const unknownGroup = {
+  name: '',
+  owner: '',
+  created: 0,
+  touched: 0,
+  seq: 0,
+  channel: false,
+} as const
+
+/** Of a group that is not there. True if it has messages that no sweep will remove: a restore has written them. */
+async function isUnfinished(
+  rows: PartitionRows,
+  entity: Uint8Array,
+  self: readonly Row[],
+): Promise<boolean> {
+  const has = async (table: number, key: Uint8Array, lt: Uint8Array): Promise<boolean> =>
+    (await rows.between(rowKey(entity, table, key), lt, { limit: 1 })).length > 0
+  if (!(await has(tables.messages, new Uint8Array(0), behindEntity(entity)))) return false
+  const head = self[0]?.key.length === 0 ? ifReadable(() => decodeHead(self[0]!.value)) : undefined
+  if (head !== undefined && head.swept < head.kept) return false
+  return !(await has(tables.self, selfKeys.erasing, rowKey(entity, tables.self, selfKeys.times)))
 }
 
 /** Manifests that one page looks at. Each is one short row, and they are read together. */
@@ -131,7 +158,7 @@ function groupOf(name: string, rows: readonly Row[]): FoundGroup | null {
   const { seq = unknownSeq, touched = 0 } = head ?? {}
   const described = ifReadable(() => decodeDescription(describedRow.value))
   if (described === undefined) {
-    return { topic, name: '', owner: '', created: 0, touched, seq: unknownSeq, channel: false }
+    return { ...unknownGroup, topic, touched, seq: unknownSeq }
   }
   const { owner, created, channel, open = false, public: shown } = described
   return { topic, name: nameIn(shown), owner, created, touched, seq, channel, open }

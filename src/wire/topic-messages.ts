@@ -318,6 +318,7 @@ export type ListEntities = readonly [
   what: keyof AdminLists,
   after: string,
   limit: number,
+  withUnfinished?: boolean,
 ]
 /** owner → edge. `last`: ask again behind it; null: there are no more. */
 export type EntityList = readonly [

@@ -263,3 +263,16 @@ test('a block holds in a restored chat that both had left before the account wen
   expect(restore(chat)).toBe('ok')
   expect(codes(w.run(ben, chat, pub('I am back'), { attached: true }))).toEqual([403])
 })
+
+test('what a restore that broke off has written to a chat goes when one of the two is erased', () => {
+  const rows = backup.get(chat)!.filter((row) => row.table === tables.messages)
+  w.ask(chat, { kind: 'close-topic', admin })
+  w.ask(chat, { kind: 'restore-messages', rows })
+  const tell = (uid: typeof anna, erased: boolean) =>
+    w.ask(chat, { kind: 'erase-traces', uid, below: 99, admin, erased })
+  tell(carl, true)
+  tell(ben, false)
+  expect(stored(chat)).toEqual([1, 2, 3])
+  tell(ben, true)
+  expect(stored(chat)).toEqual([])
+})

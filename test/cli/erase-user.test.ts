@@ -17,7 +17,7 @@ import { userIdBytes } from '../../src/ids/user-id.ts'
 import { anna, ben, people, pub, team } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
 
-// From the command to the rules. The list of groups comes in pages of one.
+// From the command to the rules. The list of groups comes in pages of one, and one that is deleted is being restored.
 
 const admin = 'operator root'
 const other = 'grpAAAAAAAAAAE' as TopicName
@@ -56,6 +56,10 @@ async function answer(method: string, path: string[], more: any = {}): Promise<u
   } as never)
   if (name === undefined) {
     const at = Number(query.after)
+    if (w.ask(groups[at]!, { kind: 'topic' }) === null) {
+      const found = query.unfinished === 'yes' ? [{ topic: groups[at], isUnfinished: true }] : []
+      return { found, next: at + 1 < groups.length ? String(at + 1) : null }
+    }
     const found = [
       { ...(w.ask(groups[at]!, { kind: 'topic' }) as TopicFacts), open: said(groups[at]!) },
     ]
@@ -364,4 +368,10 @@ test('a backup that is being written does not count as the one that forgets them
   await eraseCommand.handler({ who: ben, yes: true, json: true } as never)
   const { ownBackupsBy } = JSON.parse(String(printed.mock.calls[0]![0]))
   expect(Date.parse(ownBackupsBy)).toBeGreaterThanOrEqual(began + everyMs)
+})
+
+test('the operator hears of a restore that is not finished, and how to finish it', async () => {
+  w.ask(other, { kind: 'close-topic', admin })
+  await expect(erase()).rejects.toThrow(`flotilla backup restore PLACE BACKUP --topic ${other}`)
+  expect(w.ask(ben, { kind: 'account' })).toMatchObject({ erased: true })
 })

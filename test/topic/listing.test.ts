@@ -3,12 +3,17 @@ import { listBeginning } from '../../src/edge/inspection.ts'
 import type { ListPage, ListPlace } from '../../src/edge/inspection.ts'
 import type { FoundAccount } from '../../src/chat/admin-views.ts'
 import type { FileRequest } from '../../src/chat/file-request.ts'
+import { messageKey } from '../../src/chat/message-row.ts'
+import { tables } from '../../src/chat/tables.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
+import { makeProducerId } from '../../src/ids/producer-id.ts'
+import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromBytes } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
-import { account, World } from './world.ts'
+import { truthOf } from './drawn-links.ts'
+import { account, Client, World } from './world.ts'
 
 /** Lists of all users, which programs compare with their own: nobody may be missing, nobody may be there twice. */
 const uid = (n: number): UserId =>
@@ -123,4 +128,28 @@ test('an upload that has not ended is listed, so that an erasure finds it; once 
   const coming = await listedAfter({ kind: 'file-begin', uid: uid(0) })
   expect(coming).toMatchObject([{ file, uid: uid(0), isComing: true }])
   expect(await listedAfter({ kind: 'file-delete', admin: 'kim' })).toEqual([])
+})
+
+test('groups whose restore is not finished are listed for whoever asks for them', async () => {
+  const world = await worldOf(1)
+  const [live, deleted, again, never] = [1, 2, 3, 4].map((n) => grpTopic(6, n))
+  const client = new Client(world, 1, uid(0), makeProducerId(world.time.now(), 1))
+  for (const group of [live!, deleted!, again!]) await client.sub(group, { create: 'grp' }, 'new')
+  for (const group of [deleted!, again!])
+    await truthOf(world, group, { kind: 'close-topic', admin: 'a' })
+  const rows = [{ table: tables.messages, key: messageKey(1), value: Uint8Array.of(1) }]
+  for (const group of [again!, never!])
+    expect(await truthOf(world, group, { kind: 'restore-messages', rows })).toBe('ok')
+  const list = async (withUnfinished: boolean) => {
+    const { inspection } = world.node(3).hub
+    const asked = inspection.list('groups', listBeginning, everybody, 9, withUnfinished)
+    await world.settle(500)
+    return new Map((await asked)!.found.map((it) => [it.topic, it.isUnfinished === true]))
+  }
+  expect(Object.fromEntries(await list(false))).toEqual({ [live!]: false })
+  expect(Object.fromEntries(await list(true))).toEqual({
+    [live!]: false,
+    [again!]: true,
+    [never!]: true,
+  })
 })

@@ -61,7 +61,8 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     const filesLeft = 'is erased, but files of theirs may be left'
     const { files, left } = await withCure(uid, filesLeft, deleteUploads(uid, where, line))
     const tracesLeft = 'is erased, but groups may still know them'
-    unreadable.push(...(await withCure(uid, tracesLeft, tellTopics(account, where, line))))
+    const groups = await withCure(uid, tracesLeft, tellTopics(account, where, line))
+    unreadable.push(...groups.unreadable)
     const lateLeft = 'is erased, but messages of theirs may have come late or out of a backup'
     const again = removeAllWritten(account, where, line, tally)
     unreadable.push(...(await withCure(uid, lateLeft, again)))
@@ -69,6 +70,7 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     const faults = [
       ...(unreadable.length > 0 ? [new TopicsUnreadable([...new Set(unreadable)]).message] : []),
       ...(left.length > 0 ? [unreadableFilesText(left)] : []),
+      ...groups.unfinished.map(unfinishedText),
     ]
     if (faults.length > 0) {
       throw new CommandFailed('failed', `${uid} is erased, but ${faults.join('\nAnd ')}`)
@@ -160,14 +162,16 @@ async function mayBeRestored(topic: string, where: Whereabouts): Promise<boolean
 
 /**
  * Topics keep rows of who was a member or has written. The account tells only those in its list, and that may take long: until
- * then a node that has not heard of the suspension lets the user write there. Returns those that cannot be read.
+ * then a node that has not heard of the suspension lets the user write there. Returns those that cannot be read,
+ * and the groups whose restore is not finished.
  */
 async function tellTopics(
   { uid, topics, leftTopics, isListWhole }: AccountFacts,
   where: Whereabouts,
   line: ProgressLine,
-): Promise<string[]> {
+): Promise<Record<'unreadable' | 'unfinished', string[]>> {
   const unreadable: string[] = []
+  const unfinished: string[] = []
   const tell = (topic: string): Promise<unknown> =>
     askPeople(where, (it) =>
       it.people('DELETE', ['topics', topic, 'traces', uid]).catch((error: unknown) => {
@@ -179,12 +183,18 @@ async function tellTopics(
   const listed = new Set([...topics, ...leftTopics, sysTopic])
   for (const topic of listed) await tell(topic)
   let groups = 0
-  for await (const { topic, open } of allGroups(where)) {
-    if (listed.has(topic) || (isListWhole === true && open === false)) continue
+  for await (const { topic, open, isUnfinished } of allGroups(where, true)) {
+    if (isUnfinished === true) unfinished.push(topic)
+    if (isUnfinished === true || listed.has(topic) || (isListWhole === true && open === false))
+      continue
     await tell(topic)
     if (++groups % shownAtOnce === 0) line.progress(`${groups} groups have forgotten them`)
   }
-  return unreadable
+  return { unreadable, unfinished }
+}
+
+function unfinishedText(group: string): string {
+  return `a restore of ${group} is not finished, and may have stored messages of theirs that nobody sees. Finish it with the backup that it began with, which removes them: flotilla backup restore PLACE BACKUP --topic ${group}`
 }
 
 /** Whoever names them, and also those that are still coming. The account is gone by now, so no more begin. Returns how many they were, and which may be left. */

@@ -87,9 +87,13 @@ async function* mayHaveWrittenIn(
   }
 }
 
-export async function* allGroups(where: Whereabouts): AsyncGenerator<FoundGroup> {
+/** `withUnfinished`: also those whose restore is not finished. */
+export async function* allGroups(
+  where: Whereabouts,
+  withUnfinished = false,
+): AsyncGenerator<FoundGroup> {
   for (let after: string | null = ''; after !== null;) {
-    const query: Record<string, string> = { after }
+    const query: Record<string, string> = withUnfinished ? { after, unfinished: 'yes' } : { after }
     const page: FoundPage = await askPeople(where, (it) => it.people('GET', ['topics'], { query }))
     yield* page.found as readonly FoundGroup[]
     after = page.next
