@@ -1,3 +1,4 @@
+import { Unanswered } from '../../src/edge/topics.ts'
 import type { FilesDeps } from '../../src/files/files.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
 import { FileKeepers } from '../../src/meta/file-keepers.ts'
@@ -144,6 +145,7 @@ export class ChangingNodes extends FileNodes {
     const { self } = usual
     const keepersOf = (id: number) => placed(this.#known.get(self)!, id).replicas
     const reachable = () => usual.reachable().filter((it) => this.#members.has(it))
+    const membersAtBegin = new Map<string, ReadonlyMap<number, Member>>()
     const never = new Promise<never>(() => {})
     return {
       keepersOf,
@@ -153,7 +155,16 @@ export class ChangingNodes extends FileNodes {
       held: () => usual.held().filter((id) => keepersOf(id).includes(self) || node.owner.owns(id)),
       // A machine that joins again has its old index, and so would pass for the keeper that it was.
       opened: () => this.#removals,
-      order: (file, ask) => (isOver() ? never : usual.order(file, ask)),
+      // So would it for the voter that has got the copy of an upload.
+      order: async (file, ask) => {
+        if (ask.kind === 'file-begin') membersAtBegin.set(file, new Map(this.#members))
+        const answer = await (isOver() ? never : usual.order(file, ask))
+        const isBack = (it: number): boolean => {
+          const [before, now] = [membersAtBegin.get(file)?.get(it), this.#members.get(it)]
+          return before !== undefined && now !== undefined && before !== now
+        }
+        return Array.isArray(answer) && answer.some(isBack) ? new Unanswered('no-answer') : answer
+      },
       votersOf: (id) => this.world.voters[id],
       committed: (id) => (this.world.voters[id]!.includes(self) ? usual.committed(id) : undefined),
       bulk: {
