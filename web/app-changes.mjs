@@ -142,6 +142,9 @@ const addressChanges = [
   [`btoa(${codeAndAddress})`, `btoa(String.fromCharCode(...new TextEncoder().encode(${codeAndAddress})))`],
 ]
 
+/** The form for a code had a login token in its address, so in the history. The SDK has that token, too: `[of the app, ours]`. */
+const unprovedChange = ['t.params.token=e.token,', '']
+
 /** After a login, and after an address was confirmed, `sign-in.js` takes out what has proved it: `[of the app, ours, how often]`. */
 const usedCodeChange = ['(window.location.hash,"contacts")', '(flotilla.withoutCode(),"contacts")', 2]
 
@@ -317,6 +320,7 @@ export function changedScript(file, original, version) {
       text = replaced(text, ...change)
     for (const change of [refusedCallChange, endedCallChange, ringChange, hangUpChange])
       text = replaced(text, ...change)
+    text = replaced(text, ...unprovedChange)
     text = replaced(text, ...forwardChange)
     text = replaced(text, ...alertChange)
     text = replaced(text, ...elementChange)

@@ -146,15 +146,15 @@
     return true
   }
 
-  // The app left the token and the code in the address, which people pass on as a link. "Back" sent a used code again.
+  // The app left the code in the address, which people pass on as a link. "Back" sent a used code again.
   flotilla.withoutCode = () => {
     if (/^#cred\b/.test(location.hash))
       history.replaceState(history.state, '', `#/${flotilla.openChat() ?? ''}`)
     return location.hash
   }
 
-  // "Back" leads from the chats to the forms for a new account. Who is logged in stays at the chats.
-  const forNewcomers = /^#(register\b|reset\b|cred\b.*[?&]token=)/
+  // "Back" leads from the chats to the forms for a new account. Who is logged in stays at the chats. They come with a code for a further address.
+  const forNewcomers = /^#(register\b|reset\b|cred\b(?!.*[?&]code=))/
   window.addEventListener('hashchange', (event) => {
     if (!forNewcomers.test(location.hash) || !flotilla.app?.tinode.isAuthenticated()) return
     event.stopImmediatePropagation()

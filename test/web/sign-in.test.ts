@@ -27,6 +27,7 @@ test.for([
 
 test.for([
   ['#register', '#/'],
+  ['#cred?method=email', '#/'],
   ['#cred?method=email&token=AAAA', '#/'],
   ['#cred?method=email&code=123456', '#cred?method=email&code=123456'], // for a further address
 ] as const)('who is logged in and comes to %s is at %s', ([before, after]) => {
