@@ -12,13 +12,19 @@
   /** The chat that a new address asks for. A notice asks for none: it may be older than a block. */
   const askedFor = () => (/[?&]notice=/.test(location.hash) ? undefined : openChat())
   const [visit] = /** @type {any[]} */ (performance.getEntriesByType('navigation'))
-  /** The chat to which a link has led, until it is attached. To load the page again is no link. */
-  let linked = visit?.type === 'navigate' ? askedFor() : undefined
+  /** To load the page again, or to come back to it, is no link. */
+  const hasJustCome = visit?.type === 'navigate'
+  /** The chat to which a link has led, until it is attached. */
+  let linked = hasJustCome ? askedFor() : undefined
   /** Chats to which a link or a click has led, until they are attached or gone. */
   const asked = new Set([linked])
-  if (visit?.type === 'reload' && history.state?.asked) {
+  /** In the storage of the tab: the chat that it shows, while that is asked for. The history would keep it for later users. */
+  const askedItem = 'asked-for'
+  const dropLink = () => sessionStorage.removeItem(askedItem)
+  const waiting = sessionStorage.getItem(askedItem)
+  if (!hasJustCome && waiting) {
     // Until the login the app keeps the chat out of the address.
-    const address = location.hash.replace(/^#?([^/?]*)[^?]*/, `#$1/${history.state.asked}`)
+    const address = location.hash.replace(/^#?([^/?]*)[^?]*/, `#$1/${waiting}`)
     history.replaceState(history.state, '', address)
     asked.add(askedFor())
   }
@@ -103,10 +109,12 @@
   }
 
   // The page marks each address that it shows. A link or a click makes one without a mark, "Back" and "Forward" do not.
-  // The mark also tells a reload which chat is still asked for.
   let shown = openChat()
   const askedChat = () => (asked.has(shown) ? shown : undefined)
-  const mark = () => history.replaceState({ asked: askedChat() }, '')
+  const mark = () => {
+    history.replaceState({}, '')
+    sessionStorage.setItem(askedItem, askedChat() ?? '')
+  }
   mark()
   window.addEventListener('popstate', ({ state }) => {
     if (state === null && openChat() !== shown) asked.add(askedFor())
@@ -155,5 +163,5 @@
       throw error
     }
   }
-  Object.assign(flotilla, { askedChat })
+  Object.assign(flotilla, { askedChat, dropLink, hasJustCome })
 })()

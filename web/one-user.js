@@ -28,20 +28,25 @@
   window.addEventListener('beforeunload', (event) => isLeaving && event.stopImmediatePropagation())
 
   /**
-   * Only a new page has nothing of its last user. It changes nothing that is stored.
-   * @param {Promise<unknown>} [work] @param {unknown} [mark] of `memberships.js`, if a link is to hold
+   * Only a new page has nothing of its last user. It changes nothing that other tabs have stored.
+   * @param {Promise<unknown>} [work] @param {boolean} [keepsLink] to a chat, which waits for a login
    */
-  const startAgain = async (work, mark = null) => {
+  const startAgain = async (work, keepsLink = false) => {
     flotilla.app?.tinode.disconnect()
     document.body.replaceChildren()
     await work
     isLeaving = true
-    history.replaceState(mark, '', location.pathname + location.search)
+    if (!keepsLink) flotilla.dropLink()
+    history.replaceState(null, '', location.pathname + location.search)
     location.reload()
   }
 
   window.addEventListener('storage', ({ key, newValue }) => {
     if (isOutdated() || (key === tokenItem && newValue === null)) void startAgain()
+  })
+  // At "Back" the browser may show a page as it was left. Meanwhile people may have logged in and out.
+  window.addEventListener('pageshow', ({ persisted }) => {
+    if (persisted && (!flotilla.app || isOutdated())) void startAgain(undefined, !flotilla.app)
   })
 
   // Pages up to 0.3.7 named no user. What they have left, also messages that wait, belongs to the token that they have left.
@@ -102,9 +107,7 @@
     const forgotten = Promise.allSettled([cleared, flotillaPush.loggedOut()])
     const late = new Promise((resolve) => setTimeout(resolve, forgetMs))
     // Who has come by a link, with a token that the server refuses, still gets there.
-    const [visit] = /** @type {any[]} */ (performance.getEntriesByType('navigation'))
-    const hasJustCome = !flotilla.app && visit?.type === 'navigate'
-    return startAgain(Promise.race([forgotten, late]), hasJustCome ? history.state : null)
+    return startAgain(Promise.race([forgotten, late]), !flotilla.app && flotilla.hasJustCome)
   }
 
   /** @param {any} tinode */

@@ -1,22 +1,23 @@
 import { expect, test } from 'vitest'
-import { appMethod, loggedInPage } from './page-sdk.ts'
+import { appMethod, loggedInPage, storage } from './page-sdk.ts'
 
 const removed = [{ topic: 'grpA', deleted: new Date(2) }]
 const rightsOfBen = (dacs: object) => ({ what: 'acs', src: 'usrBen', dacs })
 
-/** A page that has logged in, with `grpA` open. The list of chats will have `rows`, and has not come yet. */
-async function pageWith(rows: object[], type = 'reload', mark: unknown = null, hash = '#/grpA') {
+/** A page that has logged in, with `grpA` open. The list of chats will have `rows`, and has not come yet. `tab`: what it has stored. */
+async function pageWith(rows: object[], type = 'reload', tab = storage(), hash = '#/grpA') {
   const places: string[] = []
   const location = { hash, replace: (place: string) => places.push(place) }
   const replaceState = (state: unknown, _: string, address = location.hash) => {
     history.state = state
     location.hash = address
   }
-  const history = { state: mark, replaceState }
+  const history = { state: null as unknown, replaceState }
   const page = loggedInPage(['memberships.js'], {
     performance: { getEntriesByType: () => [{ type }] },
     location,
     history,
+    sessionStorage: tab,
   })
   const { tinode, flotilla } = page
   const [me, chat] = [tinode.getMeTopic(), tinode.getTopic('grpA')]
@@ -43,7 +44,7 @@ async function pageWith(rows: object[], type = 'reload', mark: unknown = null, h
       page.window.dispatchEvent(Object.assign(new Event('popstate'), { state }))
     }
   }
-  return { ...page, me, chat, joined, shown: () => shown, arrive, places, history, location }
+  return { ...page, me, chat, joined, shown: () => shown, arrive, places, tab, location }
 }
 
 test('a chat that the user is no longer in is closed, and not joined again', async () => {
@@ -231,9 +232,9 @@ test.for([
 test('a link holds over a reload, until the chat is attached', async () => {
   const before = await pageWith([])
   before.arrive('link')
-  const first = await pageWith([], 'reload', before.history.state)
+  const first = await pageWith([], 'reload', before.tab)
   await first.chat.subscribe()
-  const second = await pageWith([], 'reload', first.history.state)
+  const second = await pageWith([], 'reload', first.tab)
   await second.chat.subscribe()
   const extras = [first, second].map(({ sent }) => sent.at(-1).extra)
   expect(extras).toEqual([undefined, { attachOnly: true }])
@@ -289,22 +290,33 @@ test.for([
 })
 
 test.for([
-  ['', '#/grpA'],
-  ['#register', '#register/grpA'],
-] as const)('a link holds over a reload of the form at "%s"', async ([form, address]) => {
-  const { flotilla, window, history } = await pageWith([], 'navigate')
+  ['reload', '', '#/grpA'],
+  ['reload', '#register', '#register/grpA'],
+  ['back_forward', '', '#/grpA'], // from another system's page to sign in
+] as const)('a link holds over a %s to the form at "%s"', async ([type, form, address]) => {
+  const { flotilla, window, tab } = await pageWith([], 'navigate')
   flotilla.open = undefined // the app clears the address
   window.dispatchEvent(Object.assign(new Event('popstate'), { state: null }))
-  const { location } = await pageWith([], 'reload', history.state, form)
+  const { location } = await pageWith([], type, tab, form)
   expect(location.hash).toBe(address)
 })
 
+test.for<[string, (page: { chat: any; flotilla: any }) => unknown]>([
+  ['its chat was attached', ({ chat }) => chat.subscribe()],
+  ['a logout', ({ flotilla }) => flotilla.dropLink()],
+])('"Back" to the form finds no link after %s', async ([, befall]) => {
+  const page = await pageWith([], 'navigate')
+  await befall(page)
+  const { location } = await pageWith([], 'back_forward', page.tab, '')
+  expect(location.hash).toBe('')
+})
+
 test('a reload of the list of chats opens no chat that a link has led to before', async () => {
-  const { flotilla, window, history, me } = await pageWith([], 'navigate')
+  const { flotilla, window, tab, me } = await pageWith([], 'navigate')
   me._processMetaSubs([])
   flotilla.open = undefined
   window.dispatchEvent(Object.assign(new Event('popstate'), { state: null }))
-  const { location } = await pageWith([], 'reload', history.state, '#/')
+  const { location } = await pageWith([], 'reload', tab, '#/')
   expect(location.hash).toBe('#/')
 })
 

@@ -3,28 +3,60 @@ import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { root } from '../tidy-scan.ts'
-import { loggedInPage } from './page-sdk.ts'
+import { loggedInPage, storage } from './page-sdk.ts'
 
-test('an upload asks whether to leave the page, but not after a logout in another tab', async () => {
+const loggedIn = { app: { tinode: { disconnect: () => {} } } }
+
+/** A page to which a link has led. `items`: what the browser has stored for all tabs. */
+function pageWith(items: Record<string, string>, parts: object = {}) {
+  const state = { hasLink: true, isLoadedAgain: false }
+  const flotilla: any = { dropLink: () => (state.hasLink = false), ...parts }
   // As the window of Chromium, it calls listeners in the order in which they came.
   const window = Object.assign(new EventTarget(), {
-    flotilla: {},
+    flotilla,
+    flotillaPush: { loggedOut: () => {} },
     tinode: { Tinode: { prototype: {} } },
   })
   const mayLeave = () => window.dispatchEvent(new Event('beforeunload', { cancelable: true }))
-  const left = new Promise((resolve) => {
-    runInNewContext(readFileSync(join(root, 'web/one-user.js'), 'utf8'), {
-      window,
-      localStorage: { getItem: () => null },
-      document: { body: { replaceChildren: () => {} } },
-      history: { replaceState: () => {} },
-      location: { reload: () => resolve(mayLeave()) },
-    })
+  const localStorage = storage(items)
+  runInNewContext(readFileSync(join(root, 'web/one-user.js'), 'utf8'), {
+    window,
+    localStorage,
+    document: { body: { replaceChildren: () => {} } },
+    history: { replaceState: () => {} },
+    location: { reload: () => (state.isLoadedAgain = mayLeave()) },
+    setTimeout: () => {},
   })
+  const hear = async (type: string, fields: object) => {
+    window.dispatchEvent(Object.assign(new Event(type), fields))
+    await new Promise(setImmediate)
+  }
+  const hearOfLogout = () => {
+    localStorage.removeItem('auth-token')
+    return hear('storage', { key: 'auth-token', newValue: null })
+  }
+  return { flotilla, window, localStorage, state, mayLeave, hear, hearOfLogout }
+}
+
+test('an upload asks whether to leave the page, but not after a logout in another tab', async () => {
+  const { window, mayLeave, hearOfLogout, state } = pageWith({ 'auth-token': '{}' })
   window.addEventListener('beforeunload', (event) => event.preventDefault()) // as `uploads.js` does
   expect(mayLeave()).toBe(false)
-  window.dispatchEvent(Object.assign(new Event('storage'), { key: 'auth-token', newValue: null }))
-  expect(await left).toBe(true)
+  await hearOfLogout()
+  expect(state.isLoadedAgain).toBe(true)
+})
+
+test.for([
+  ['the form to sign in', {}, 'usrAnn', { isLoadedAgain: true, hasLink: true }],
+  ['the chats of its user', loggedIn, 'usrAnn', { isLoadedAgain: false, hasLink: true }],
+  ['the chats of an earlier user', loggedIn, 'usrBen', { isLoadedAgain: true, hasLink: false }],
+] as const)('the browser brings back %s', async ([, parts, user, outcome]) => {
+  const { localStorage, hear, state } = pageWith({ 'kept-for': 'usrAnn' }, parts)
+  await hear('pageshow', { persisted: false })
+  expect(state.isLoadedAgain).toBe(false)
+  localStorage.setItem('kept-for', user)
+  await hear('pageshow', { persisted: true })
+  expect(state).toEqual(outcome)
 })
 
 test.for([
@@ -45,29 +77,11 @@ test.for([
 })
 
 test.for([
-  ['who has just come by a link', 'navigate', undefined, { asked: 'grpA' }],
-  ['who has loaded the page again', 'reload', undefined, null],
-  ['who was logged in', 'navigate', { tinode: { disconnect: () => {} } }, null],
-] as const)('what a logout leaves of the chat of somebody %s', async ([, type, app, left]) => {
-  const history = {
-    state: { asked: 'grpA' } as unknown,
-    replaceState: (state: unknown) => (history.state = state),
-  }
-  const flotilla: any = { app }
-  runInNewContext(readFileSync(join(root, 'web/one-user.js'), 'utf8'), {
-    window: {
-      addEventListener: () => {},
-      flotilla,
-      flotillaPush: { loggedOut: () => {} },
-      tinode: { Tinode: { prototype: {} } },
-    },
-    performance: { getEntriesByType: () => [{ type }] },
-    localStorage: { getItem: () => null, removeItem: () => {} },
-    document: { body: { replaceChildren: () => {} } },
-    location: { reload: () => {} },
-    setTimeout: () => {},
-    history,
-  })
+  ['who has just come by a link', { hasJustCome: true }, true],
+  ['who has loaded the page again', { hasJustCome: false }, false],
+  ['who was logged in', { hasJustCome: true, ...loggedIn }, false],
+] as const)('what a logout leaves of the chat of somebody %s', async ([, parts, hasLink]) => {
+  const { flotilla, state } = pageWith({}, parts)
   await flotilla.loggedOut()
-  expect(history.state).toEqual(left)
+  expect(state).toEqual({ isLoadedAgain: true, hasLink })
 })

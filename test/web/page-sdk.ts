@@ -15,6 +15,15 @@ export function pageSdk<T>(globals: object = {}): T {
   return page.tinode!
 }
 
+/** A storage of the browser. */
+export function storage(items: Record<string, string> = {}) {
+  return {
+    getItem: (name: string) => items[name] ?? null,
+    setItem: (name: string, value: string) => void (items[name] = value),
+    removeItem: (name: string) => void delete items[name],
+  }
+}
+
 /** A client of that SDK, without a server and without a store. `request`: its `XMLHttpRequest`. */
 export function pageClient(globals: object = {}, request: unknown = class {}): any {
   const { Tinode } = pageSdk<any>({
