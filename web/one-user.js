@@ -41,8 +41,12 @@
     location.reload()
   }
 
-  window.addEventListener('storage', ({ key, newValue }) => {
-    if (isOutdated() || (key === tokenItem && newValue === null)) void startAgain()
+  // A busy Chromium tells a page of the logout that has loaded it. To start again would drop what somebody types, or their login.
+  const hasToken = () => localStorage.getItem(tokenItem) !== null
+  const hadToken = hasToken()
+  const hasLostToken = () => (hadToken || flotilla.app) && !hasToken()
+  window.addEventListener('storage', ({ key }) => {
+    if (isOutdated() || (key === tokenItem && hasLostToken())) void startAgain()
   })
   // At "Back" the browser may show a page as it was left. Meanwhile people may have logged in and out.
   window.addEventListener('pageshow', ({ persisted }) => {

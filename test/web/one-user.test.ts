@@ -47,6 +47,22 @@ test('an upload asks whether to leave the page, but not after a logout in anothe
 })
 
 test.for([
+  ['the form to sign in', {}, false],
+  ['a page that has logged in since', loggedIn, true],
+] as const)('news of a logout reach %s', async ([, parts, isLoadedAgain]) => {
+  const { hearOfLogout, state } = pageWith({}, parts)
+  await hearOfLogout()
+  expect(state.isLoadedAgain).toBe(isLoadedAgain)
+})
+
+test('late news of a logout do not end the next login', async () => {
+  const { localStorage, hear, state } = pageWith({}, loggedIn)
+  localStorage.setItem('auth-token', '{}')
+  await hear('storage', { key: 'auth-token', newValue: null })
+  expect(state.isLoadedAgain).toBe(false)
+})
+
+test.for([
   ['the form to sign in', {}, 'usrAnn', { isLoadedAgain: true, hasLink: true }],
   ['the chats of its user', loggedIn, 'usrAnn', { isLoadedAgain: false, hasLink: true }],
   ['the chats of an earlier user', loggedIn, 'usrBen', { isLoadedAgain: true, hasLink: false }],
