@@ -299,6 +299,10 @@ const rightsChanges = [
   ['getAccessMode();s?(e.updateGiven(', 'getAccessMode().copy();s?(e.updateGiven('],
 ]
 
+/** Under "Security", an owner's "Delete Conversation" asked whether they are sure, and then did nothing: `[of the app, ours]`. */
+const leaving = 'onLeaveTopic:this.props.onLeaveTopic,'
+const deleteChange = [leaving, `${leaving}onDeleteTopic:this.props.onDeleteTopic,`]
+
 /** A script of the app, as this page needs it. */
 export function changedScript(file, original, version) {
   let text = original
@@ -347,6 +351,7 @@ export function changedScript(file, original, version) {
   }
   if (text.includes(callChanges[0][0]) && !text.includes('jsxDEV'))
     for (const [old, by] of callChanges) text = replaced(text, old, by)
+  if (text.includes('this.props.onDeleteTopic(')) text = replaced(text, ...deleteChange)
   if (text.includes('id:"image-preview"')) text = replaced(text, ...previewChange)
   if (file === 'tinode.prod.js')
     for (const [old, by] of sdkChanges) text = replaced(text, old, by)

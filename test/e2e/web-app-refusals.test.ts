@@ -325,6 +325,17 @@ describe.runIf(hasBrowser)(
       for (const step of stepsWithoutMouse) await step(ann)
     })
 
+    test('an owner deletes a group under "Security"', async () => {
+      await using ann = await visit((await twoAccounts()).ann)
+      await ann.makeGroup('Lunch', 'Ben')
+      await ann.choose('Info')
+      await ann.page.locator('#info-view').getByText('Security').click()
+      await ann.page.getByText('Delete Conversation').click()
+      await ann.button('OK').click()
+      const inList = ann.page.locator('.contact-title', { hasText: 'Lunch' })
+      await inList.waitFor({ state: 'detached', timeout: 20_000 })
+    })
+
     const long = 'correct horse battery staple, and then some'
     test.for([
       ['as it was set elsewhere', long],
