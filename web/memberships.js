@@ -34,7 +34,7 @@
   /** Somebody has asked for this chat, whether they are in it or not. @param {any} chat */
   const isWanted = (chat) => chat._new || chat.name === linked
   const ended = () => say('You are no longer in this chat.')
-  /** The list of chats was refused, so nobody knows whether the user is in a chat. `again.js` asks for both again. */
+  /** The list of chats was refused or has not come, so nobody knows whether the user is in a chat. `again.js` asks for both again. */
   const notYet = () => {
     const why = flotilla.explain({ text: 'service unavailable', params: { error: 'no-owner' } })
     return Object.assign(new Error(why), { code: 503 })
@@ -144,6 +144,8 @@
     if (!watched.has(me)) watch(this, me)
     watched.add(me)
     if (Tinode.isNewGroupTopicName(name) || !chat?.isCommType()) return subscribe.call(this, name, get, set)
+    // The server would say 401 or 409. After such a refusal the app drops a message that somebody has just written.
+    if (this.isConnected() && !this.isAuthenticated()) throw notYet()
     // The app does not wait for the list of chats.
     if (listed !== this.getServerInfo()) {
       await me.getMeta(me.startMetaQuery().withOneSub(new Date(1), name).build())

@@ -277,6 +277,23 @@ describe.runIf(hasBrowser)(
         }
       })
 
+      test('what is written while the page connects again goes, and the chat goes on', async () => {
+        const { ann, ben } = await twoPeople()
+        await ann.page.evaluate('flotilla.app.tinode.disconnect()')
+        await holds(ann, '!flotilla.app.state.connected')
+        await ann.page.evaluate(`{
+          const { tinode } = flotilla.app, { onConnect } = tinode
+          tinode.onConnect = () => (window.logIn = () => (tinode.onConnect = onConnect)())
+          void tinode.connect()
+        }`)
+        await holds(ann, `'logIn' in window`)
+        await ann.say('Just in between.')
+        await holds(ann, `${openChat}.latestMessage()._failed`)
+        await ann.page.evaluate('logIn()')
+        await ben.sees('Just in between.')
+        await holds(ann, isInChat)
+      })
+
       test('"Retry" sends the same message, which others see once', async () => {
         const { ann, ben, befall, before } = await twoPeople()
         const lost = befall(({ pub }) => pub, 'unheard')
