@@ -145,6 +145,10 @@ const addressChanges = [
 /** The form for a code had a login token in its address, so in the history. The SDK has that token, too: `[of the app, ours]`. */
 const unprovedChange = ['t.params.token=e.token,', '']
 
+/** After a wrong code the form sent its field at each key, as another guess. Now it is empty again: `[of the app, ours]`. */
+const wrongCode = '"validate credentials"===e.text?(this.setState({'
+const guessChange = [wrongCode, `${wrongCode}credCode:void 0,`]
+
 /** After a login, and after an address was confirmed, `sign-in.js` takes out what has proved it: `[of the app, ours, how often]`. */
 const usedCodeChange = ['(window.location.hash,"contacts")', '(flotilla.withoutCode(),"contacts")', 2]
 
@@ -324,7 +328,7 @@ export function changedScript(file, original, version) {
       text = replaced(text, ...change)
     for (const change of [refusedCallChange, endedCallChange, ringChange, hangUpChange])
       text = replaced(text, ...change)
-    text = replaced(text, ...unprovedChange)
+    for (const change of [unprovedChange, guessChange]) text = replaced(text, ...change)
     text = replaced(text, ...forwardChange)
     text = replaced(text, ...alertChange)
     text = replaced(text, ...elementChange)
