@@ -6,11 +6,6 @@ import type { Clock, Gauge, Timers } from './ports.ts'
  */
 export const limits = {
   /**
-   * Largest text of a ctrl or data message that an edge builds or a node sends, bytes. Above: the
-   * request is refused as malformed.
-   */
-  maxMessageBytes: 4 * 1024 * 1024,
-  /**
    * Every client request is answered within this time, ms. The stock SDKs give up after 5,000.
    * Above: ctrl 503 or 504.
    */

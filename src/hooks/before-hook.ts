@@ -2,7 +2,6 @@ import type { PubCommand } from '../chat/command.ts'
 import { asError } from '../errors.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { limits } from '../limits.ts'
 import type { Clock, Counter, Logger, Metrics, Timers } from '../ports.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
 import { measure, membersOf } from '../wire/json-text.ts'
@@ -21,6 +20,8 @@ const placeMs = 1_000
 const standardDeadlineMs = 1_000
 /** How much of a refusal's reason the sender of the message gets, characters. */
 const maxReason = 256
+/** Of the hook's answer, which may replace the message. Above: the hook has failed. */
+const maxAnswerBytes = 4 * 1024 * 1024
 
 /** What becomes of a message. `refuse`: the text is for its sender. `unknown`: the hook has failed, or was not asked. */
 export type HookVerdict =
@@ -96,7 +97,7 @@ export class BeforeHook {
         headers: { ...headers, ...signedHeaders(secretsOf(this.#settings), id, now, body) },
         body,
         withinMs: deadlineMs,
-        maxAnswerBytes: limits.maxMessageBytes,
+        maxAnswerBytes,
       })
       if (status < 200 || status >= 300) throw new Error(`it answered ${status}`)
       return verdictOf(said, command)

@@ -37,6 +37,17 @@ export const clientObjectLimits: ClientObjectLimits = {
   maxKeys: 8_192,
 }
 
+/** Bytes of JSON for a value of msgpack that is no text, at most: a time or a float, with its comma. */
+const maxScalarBytes = 32
+
+/**
+ * Largest JSON text that a message of `maxBytes` may become, bytes. Any msgpack fits, unless its texts have many rare control
+ * characters or are no UTF-8: a quote or a line break takes two bytes in JSON. Above: refused as too large.
+ */
+export function maxGrownBytes(maxBytes: number): number {
+  return 2 * maxBytes + clientObjectLimits.maxKeys * maxScalarBytes
+}
+
 export type ClientFault =
   | 'too-large' // not even parsed
   | 'too-deep'
@@ -133,6 +144,7 @@ function decodeMsgpack(frame: Buffer, limits: ClientObjectLimits): DecodedObject
   const reader = new MsgpackReader(frame, limits.maxDepth, limits.maxKeys)
   const json = reader.readWhole()
   const { unfit, fault } = reader
+  if (Buffer.byteLength(json) > maxGrownBytes(limits.maxBytes)) return refuse('too-large')
   if (unfit === null) return fault === null ? decodeJson(json, limits) : refuse(fault)
   const request = new JsonRequestId()
   request.take(Buffer.from(json))

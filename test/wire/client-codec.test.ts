@@ -209,3 +209,23 @@ function nested(depth: number): object {
   for (let n = 1; n < depth; n++) value = { a: value }
   return value
 }
+
+describe('msgpack grows when it becomes JSON', () => {
+  const most = clientObjectLimits.maxBytes - 20
+  const values = clientObjectLimits.maxKeys - 2
+
+  test.for([
+    ['text of another script', '語'.repeat(most / 3)],
+    ['line breaks and quotes', '\n"'.repeat(most / 2)],
+    ['bytes', Buffer.alloc(most)],
+    ['as many times as it may have', Array(values).fill(new Date(0))],
+    ['both', ['"'.repeat(most - 6 * values), ...Array(values).fill(new Date(0))]],
+  ] as const)('%s, up to the limit, pass', ([, content]) => {
+    expect(decodeClient('msgpack', packClient({ content })).ok).toBe(true)
+  })
+
+  test('what grows far more is too large', () => {
+    const frame = packClient({ content: '\u0007'.repeat(most) })
+    expect(decodeClient('msgpack', frame)).toEqual({ ok: false, fault: 'too-large' })
+  })
+})
