@@ -205,7 +205,7 @@ export const optionTable = {
     min: 64 * kib,
     max: 256 * mib,
     section: 'sessions',
-    says: 'Bytes that may wait for one client. From half of it on its topics are pulled at its own pace instead of pushed; above: answers do not fit either, and its connection is closed with status 1013.',
+    says: 'Bytes that may wait for one client. From half of it on its topics are pulled at its own pace instead of pushed; above: answers do not fit either, and its connection is closed with status 1013. Where one message could fill it, there is room for that message besides.',
   },
   ...protocolOptions,
   'web-app': {

@@ -6,6 +6,7 @@ import { MemoryShare, waitWhile } from '../limits.ts'
 import { ActedFor } from './acted-for.ts'
 import { AddressGate } from './address-gate.ts'
 import { RequestMemory } from './address-shares.ts'
+import { maxGrownBytes } from '../wire/client-codec.ts'
 import { progressPing } from '../wire/client-frames.ts'
 import type { MessageBounds } from '../wire/oversize-filter.ts'
 import { Codes } from './codes.ts'
@@ -37,7 +38,7 @@ import type {
 import { ProtocolServer } from './protocol-server.ts'
 import { ReadMeter } from './read-meter.ts'
 import { TurnFlusher } from './turn-flusher.ts'
-import type { QueueBounds } from './turn-flusher.ts'
+import type { FlusherOptions } from './turn-flusher.ts'
 import { Session } from './session.ts'
 import { minted } from './session-deps.ts'
 import type { IdSource, SessionDeps } from './session-deps.ts'
@@ -209,13 +210,14 @@ export class ClientServer {
     const memory = new MemoryShare(options.allQueuesBytes, metrics.queuedBytes)
     const utmost = new MemoryShare(2 * options.allQueuesBytes, metrics.untakenBytes)
     const untaken = new UntakenFrames(utmost, timers, metrics.hoarders)
-    const onWritten = this.#written
-    return new TurnFlusher(timers, this.#queueBounds, { onWritten, progressPing, memory, untaken })
+    return this.#flusherWith({ progressPing, memory, untaken })
   }
 
-  get #queueBounds(): QueueBounds {
-    const { queueFrames, queueBytes } = this.#deps.options
-    return { frames: queueFrames, bytes: queueBytes }
+  #flusherWith(more: FlusherOptions): TurnFlusher {
+    const { options, timers } = this.#deps
+    const bounds = { frames: options.queueFrames, bytes: options.queueBytes }
+    const largestBytes = maxGrownBytes(options.maxMessageBytes)
+    return new TurnFlusher(timers, bounds, { ...more, largestBytes, onWritten: this.#written })
   }
 
   readonly #written = (frames: number, bytes: number): void => {
@@ -348,11 +350,7 @@ export class ClientServer {
     const { memory, untaken } = this.#flusher
     const common: ConnectionServerDeps = {
       certificate,
-      flusher: new TurnFlusher(timers, this.#queueBounds, {
-        onWritten: this.#written,
-        memory,
-        untaken,
-      }),
+      flusher: this.#flusherWith({ memory, untaken }),
       timers,
       logger,
       metering: this.#entrance.newConnections.metering,

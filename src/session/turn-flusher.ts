@@ -33,11 +33,13 @@ interface Flushable {
 }
 
 /** Without `memory` and `untaken`, only each queue has a bound. */
-interface FlusherOptions {
+export interface FlusherOptions {
   readonly onWritten?: (frames: number, bytes: number) => void
   readonly progressPing?: Buffer
   readonly memory?: MemoryShare
   readonly untaken?: UntakenFrames
+  /** Of a message. A queue that is not slow yet may get one, and answers must still fit behind it. */
+  readonly largestBytes?: number
 }
 
 /**
@@ -67,9 +69,10 @@ export class TurnFlusher {
     this.#timers = timers
     this.memory = options.memory ?? unbounded()
     this.untaken = options.untaken ?? new UntakenFrames(unbounded(), timers, { add() {} })
-    this.#bounds = bounds
     this.#high = shareOf(bounds, highShare)
     this.low = shareOf(bounds, lowShare)
+    const needed = this.#high.bytes + (options.largestBytes ?? 0) + this.low.bytes
+    this.#bounds = { ...bounds, bytes: Math.max(bounds.bytes, needed) }
     this.#crowded = { ...bounds, bytes: Math.min(bounds.bytes, crowdedBytes) }
     this.#crowdedHigh = shareOf(this.#crowded, highShare)
     this.#onWritten = options.onWritten ?? (() => {})

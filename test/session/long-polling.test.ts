@@ -358,3 +358,17 @@ test('the answer of a client that is cut is dropped, so nobody else is cut for i
   expect(edge.edge.sessions).toBe(2)
   for (const raw of deaf) raw.close()
 })
+
+test('answers have room behind the largest message, also in the smallest queue that may go with it', async () => {
+  const most = 64 * 1024
+  await using edge = await TestEdge.open({ maxMessageBytes: most, queueBytes: most })
+  const client = await Poller.open(edge.port)
+  await client.login(edge, 'ann')
+  await client.ask('sub', { topic: group(1) })
+  const large = { data: { content: '\n'.repeat(most) } } // as a client of msgpack can send it
+  for (const message of [{ info: {} }, large, { ctrl: { id: 'behind' } }])
+    edge.topics.broadcast(group(1), new ServerMessage(JSON.stringify(message)))
+  expect(edge.counts.get('session_queue_overflows_total') ?? 0).toBe(0)
+  await eventually(() => client.heard.at(-1).ctrl?.id === 'behind')
+  client.close()
+})
