@@ -5,6 +5,7 @@ import { meTopic } from '../ids/topic-name.ts'
 import { actAs } from './acting.ts'
 import type { ActingUser } from './acting.ts'
 import { checkPublic } from './check-public.ts'
+import { checkTags, tagsInBody } from './check-tags.ts'
 import { invitedOnly, ownGroup } from './group-operations.ts'
 import { topicFactsOf } from './named-topics.ts'
 import { operation, topicText, userText } from './operation.ts'
@@ -57,10 +58,8 @@ const changeGroup = operation<GroupChangeBody>({
     properties: {
       ...body.properties,
       tags: {
-        type: 'array',
-        items: { type: 'string' },
-        maxItems: 16,
-        description: 'in place of those that it has',
+        ...tagsInBody,
+        description: `in place of those that it has; ${tagsInBody.description}`,
       },
       byInvitation: {
         type: 'boolean',
@@ -72,6 +71,7 @@ const changeGroup = operation<GroupChangeBody>({
   answer,
   mints: 'session',
   async run(api, call) {
+    checkTags(api, call.body.tags)
     const { topic, user } = await ownGroup(api, call)
     const { public: shown, tags, byInvitation } = call.body
     if (Object.keys(call.body).length === 0) {

@@ -10,6 +10,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { noUser } from './accounts.ts'
 import { actAs, isClosed } from './acting.ts'
 import type { ActingUser } from './acting.ts'
+import { checkTags, tagsInBody } from './check-tags.ts'
 import { topicFactsOf } from './named-topics.ts'
 import { keepToFirst } from './once.ts'
 import { anyJson, maybe, operation, userText } from './operation.ts'
@@ -47,7 +48,7 @@ const create = operation<CreateBody>({
     properties: {
       owner: { ...userText, description: 'who owns it; not needed with the key of a bot' },
       public: { description: 'what others see; apps expect {"fn": "Lunch"}' },
-      tags: { type: 'array', items: { type: 'string' }, maxItems: 16 },
+      tags: tagsInBody,
       channel: { type: 'boolean', default: false },
       byInvitation: {
         type: 'boolean',
@@ -79,6 +80,7 @@ const create = operation<CreateBody>({
     if (body.owner === undefined && app.as === undefined) {
       throw new Problem('malformed', 'say in "owner" who owns the group')
     }
+    checkTags(api, body.tags)
     const user = await api.accounts.acting(app, body.owner)
     // If one is unknown, there is no group.
     const found = await Promise.all((body.members ?? []).map((who) => api.accounts.facts(who)))

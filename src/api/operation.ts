@@ -26,6 +26,7 @@ export interface Api {
   hash(password: string): Promise<string>
   readonly minLoginLength: number
   readonly minPasswordLength: number
+  readonly maxTagCount: number
   /** Of a login token, unless the app wants another, s. */
   readonly tokenLifetimeS: number
   /** Stores the body of a request as a file of a user. Resolves with the reason if it does not. */

@@ -15,6 +15,7 @@ import { anyJson, maybe, operation, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { noUser } from './accounts.ts'
 import { checkPublic } from './check-public.ts'
+import { checkTags, tagsInBody } from './check-tags.ts'
 import { Problem } from './problem.ts'
 
 interface CreateBody {
@@ -25,7 +26,6 @@ interface CreateBody {
   readonly tags?: readonly string[]
 }
 
-const maxTags = 16
 const params = { user: userText }
 const changed = { changed: { type: 'boolean', description: 'false: it was so already' } }
 
@@ -41,7 +41,7 @@ const create = operation<CreateBody>({
       login: { type: 'string', maxLength: 64 },
       password: { type: 'string', maxLength: 1_024 },
       public: { description: 'what others see; apps expect {"fn": "Ann"}' },
-      tags: { type: 'array', items: { type: 'string' }, maxItems: maxTags },
+      tags: tagsInBody,
     },
   },
   status: 201,
@@ -56,6 +56,7 @@ const create = operation<CreateBody>({
       throw new Problem('malformed', 'give either externalId, or login and password')
     }
     checkPublic(call.body.public ?? null)
+    checkTags(api, call.body.tags)
     if (isOurs)
       await claim(
         api,
@@ -67,7 +68,7 @@ const create = operation<CreateBody>({
     else if (!isExternalId(externalId))
       throw new Problem('policy', 'an externalId looks like shop:42')
     else {
-      const profile = { ...shownOf(call.body), tags: tagsOf(call.body) }
+      const profile = { ...shownOf(call.body), tags: tagsOf(api, call.body) }
       await claim(
         api,
         call.app,
@@ -83,7 +84,7 @@ const create = operation<CreateBody>({
 function newUser(api: Api, { id, by, body }: ApiCall<CreateBody>, login: string): NewAccount {
   const fault = faultOfLogin(login, api.minLoginLength)
   if (fault !== null) throw new Problem('policy', fault)
-  const tags = [...tagsOf(body), `basic:${login}`]
+  const tags = [...tagsOf(api, body), `basic:${login}`]
   const defacs = newUserDefaults
   const uid = id as UserId
   return {
@@ -102,8 +103,8 @@ function shownOf({ public: shown }: CreateBody): { readonly public?: Json } {
   return shown === undefined || shown === null ? {} : { public: shown }
 }
 
-function tagsOf({ tags = [] }: CreateBody): string[] {
-  const normal = normalTags(tags, { maxTagCount: maxTags, minTagLength, maxTagLength })
+function tagsOf({ maxTagCount }: Api, { tags = [] }: CreateBody): string[] {
+  const normal = normalTags(tags, { maxTagCount, minTagLength, maxTagLength })
   if (!normal.some((tag) => isImmutable(tag) || isUnique(tag))) return normal
   throw new Problem('denied', 'tags with basic:, email:, tel: and alias: are not set here')
 }

@@ -37,6 +37,7 @@ export function apiServerOf(
       hash: (password) => hashPassword(password, cost, 'low'),
       minLoginLength: options.minLoginLength,
       minPasswordLength: options.minPasswordLength,
+      maxTagCount: options.maxTagCount,
       tokenLifetimeS: options.tokenLifetimeS,
       takeFile: (user, file) => deps.files.uploads.takeFor(user, file),
     },

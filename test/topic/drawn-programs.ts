@@ -44,6 +44,7 @@ export class Apis {
       tokenLifetimeS: 1,
       minLoginLength: 4,
       minPasswordLength: 8,
+      maxTagCount: 16,
       hash: async () => 'hash',
     } as never as Api
     const [path = '', search] = line.split('?')
