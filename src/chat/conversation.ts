@@ -188,10 +188,11 @@ export class Conversation implements Entity {
 
   /** An account that was deleted first no longer knows its topics, so each is told here that it is erased. */
   #eraseTraces(ask: EraseTraces, env: Env): EntityResult {
-    if (ask.erased !== true) return this.#tellingFiles(moderate(this.#state, ask, env))
     const s = this.#state
+    if (ask.erased !== true) return this.#tellingFiles(moderate(s, ask, env))
+    const isOwn = (s.kind === 'p2p' || s.kind === 'slf') && this.#concerns(ask.uid)
     // A restore that broke off may have written messages. No chat of this user can come back to finish it.
-    if (!s.live && s.kind !== 'grp' && this.#concerns(ask.uid)) s.eraseRows([[1, s.head.seq + 1]])
+    if (isOwn && !s.live) s.eraseRows([[1, s.head.seq + 1]])
     const fact = { kind: 'user-state', uid: ask.uid, state: 'del', erased: true } as const
     return { ...this.fact(fact, env), response: true }
   }
@@ -295,10 +296,7 @@ export class Conversation implements Entity {
     return { ...result, outbox: [...result.outbox, ...attachments.takeOutbox(this.name)] }
   }
 
-  /**
-   * A p2p topic belongs to two users, saved messages to one. Others do not even learn that they
-   * exist.
-   */
+  /** A p2p topic belongs to two users, saved messages to one. Others do not even learn that they exist. */
   #concerns(uid: UserId): boolean {
     const { kind } = this.#state
     if (kind === 'p2p') return isP2pUser(this.name, uid)

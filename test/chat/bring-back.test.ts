@@ -7,6 +7,7 @@ import { maxErased } from '../../src/chat/erasing.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { maxSwept } from '../../src/chat/topic-state.ts'
+import { sysTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromBytes } from '../../src/ids/user-id.ts'
 import { file } from './uploads.ts'
@@ -275,4 +276,13 @@ test('what a restore that broke off has written to a chat goes when one of the t
   expect(stored(chat)).toEqual([1, 2, 3])
   tell(ben, true)
   expect(stored(chat)).toEqual([])
+})
+
+test('an erasure takes nothing out of the reports while they are being restored', () => {
+  w.run(anna, sysTopic, pub('a report'))
+  backup.set(sysTopic, [...w.rows.get(sysTopic)!.values()])
+  w.ask(sysTopic, { kind: 'close-topic', admin })
+  const erase = { kind: 'erase-traces', uid: carl, below: 99, admin, erased: true } as const
+  expect(restore(sysTopic, () => w.ask(sysTopic, erase))).toBe('ok')
+  expect(stored(sysTopic)).toEqual([1])
 })
