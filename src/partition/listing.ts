@@ -83,10 +83,12 @@ async function isUnfinished(
 ): Promise<boolean> {
   const has = async (table: number, key: Uint8Array, lt: Uint8Array): Promise<boolean> =>
     (await rows.between(rowKey(entity, table, key), lt, { limit: 1 })).length > 0
-  if (!(await has(tables.messages, new Uint8Array(0), behindEntity(entity)))) return false
   const head = self[0]?.key.length === 0 ? ifReadable(() => decodeHead(self[0]!.value)) : undefined
   if (head !== undefined && head.swept < head.kept) return false
-  return !(await has(tables.self, selfKeys.erasing, rowKey(entity, tables.self, selfKeys.times)))
+  const behindErasing = rowKey(entity, tables.self, selfKeys.times)
+  if (await has(tables.self, selfKeys.erasing, behindErasing)) return false
+  // Only now: a sweep may end between two reads.
+  return has(tables.messages, new Uint8Array(0), behindEntity(entity))
 }
 
 /** Manifests that one page looks at. Each is one short row, and they are read together. */

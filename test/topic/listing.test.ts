@@ -5,6 +5,7 @@ import type { FoundAccount } from '../../src/chat/admin-views.ts'
 import type { FileRequest } from '../../src/chat/file-request.ts'
 import { messageKey } from '../../src/chat/message-row.ts'
 import { tables } from '../../src/chat/tables.ts'
+import { emptyHead, encodeErasing, encodeHead, selfKeys } from '../../src/chat/topic-rows.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
@@ -12,6 +13,8 @@ import { makeProducerId } from '../../src/ids/producer-id.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromBytes } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
+import { listEntities } from '../../src/partition/listing.ts'
+import { entityKey, rowKey } from '../../src/partition/rows.ts'
 import { truthOf } from './drawn-links.ts'
 import { account, Client, World } from './world.ts'
 
@@ -152,4 +155,24 @@ test('groups whose restore is not finished are listed for whoever asks for them'
     [again!]: true,
     [never!]: true,
   })
+})
+
+test('a deleted group whose sweep ends between two reads does not pass for an unfinished one', async () => {
+  const entity = entityKey(grpTopic(6, 1))
+  const head = encodeHead({ ...emptyHead(), state: 'gone', seq: 1 })
+  const all = [
+    [rowKey(entity, tables.self, selfKeys.head), head],
+    [rowKey(entity, tables.self, selfKeys.erasing), encodeErasing([[1, 2]])],
+    [rowKey(entity, tables.messages, messageKey(1)), Uint8Array.of(1)],
+  ] as const
+  for (const readsBefore of [1, 2, 3]) {
+    let reads = 0
+    const between = async (gte: Uint8Array, lt: Uint8Array, { limit }: { limit: number }) =>
+      all
+        .slice(0, reads++ < readsBefore ? 3 : 1)
+        .filter(([key]) => Buffer.compare(key, gte) >= 0 && Buffer.compare(key, lt) < 0)
+        .slice(0, limit)
+    const { found } = await listEntities({ between } as never, 'groups', '', 9, true)
+    expect(found).toEqual([])
+  }
 })
