@@ -375,3 +375,10 @@ test('the operator hears of a restore that is not finished, and how to finish it
   await expect(erase()).rejects.toThrow(`flotilla backup restore PLACE BACKUP --topic ${other}`)
   expect(w.ask(ben, { kind: 'account' })).toMatchObject({ erased: true })
 })
+
+test('a restore that nobody can finish does not hide what is left to do about backups', async () => {
+  w.ask(other, { kind: 'close-topic', admin })
+  const printed = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  await expect(erase()).rejects.toThrow('is not finished')
+  expect(printed.mock.calls.join()).toContain('flotilla backup erase PLACE')
+})

@@ -31,6 +31,13 @@ interface Tally {
   readonly places: Map<string, ReadingPlace>
 }
 
+interface Erased {
+  readonly uid: string
+  readonly changed: boolean
+  readonly files: number
+  readonly backups: { readonly everyMs: number } | null
+}
+
 /** Progress tells of so many topics or files at a time, because each change is a line in a log. */
 const shownAtOnce = 100
 
@@ -72,34 +79,37 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       ...(left.length > 0 ? [unreadableFilesText(left)] : []),
       ...groups.unfinished.map(unfinishedText),
     ]
+    // Without its backup nobody can finish a restore. So that must not hide what else is left to do.
+    if (unreadable.length + left.length === 0) report({ uid, changed, files, backups }, tally, json)
     if (faults.length > 0) {
       throw new CommandFailed('failed', `${uid} is erased, but ${faults.join('\nAnd ')}`)
     }
-    const [messages, topics] = [tally.messages, tally.topics.size]
-    // Not counted from the newest backup: a later one may be under way, or done by now, and still have them.
-    const dueAt = backups === null ? null : Date.now() + backups.everyMs
-    if (json) {
-      const ownBackupsBy = dueAt === null ? null : new Date(dueAt).toISOString()
-      return printJson({ user: uid, changed, messages, topics, files, ownBackupsBy })
-    }
-    say(
-      `${uid} is erased: the account, ${messages} messages in ${topics} topics, and ${files} files`,
-    )
-    if (dueAt !== null) {
-      say(
-        `The cluster's own backups forget them with the next one that begins, by ${new Date(dueAt).toISOString()}`,
-      )
-    }
-    say(
-      `If a link between nodes was down or held up just now, their last messages may be left. Then repeat this command with ${uid} when all links work`,
-    )
-    say(
-      'Other places with backups: run flotilla backup erase PLACE for each, also for those of a cluster from which this one was restored',
-    )
-    say(
-      'Not reached: copies of backups elsewhere, what other people have saved or quoted, the id in the audit log and in the invitation that they came by, and a picture from the sign-up that others name (flotilla file delete URL)',
-    )
   },
+}
+
+function report({ uid, changed, files, backups }: Erased, tally: Tally, json: boolean): void {
+  const [messages, topics] = [tally.messages, tally.topics.size]
+  // Not counted from the newest backup: a later one may be under way, or done by now, and still have them.
+  const dueAt = backups === null ? null : Date.now() + backups.everyMs
+  if (json) {
+    const ownBackupsBy = dueAt === null ? null : new Date(dueAt).toISOString()
+    return printJson({ user: uid, changed, messages, topics, files, ownBackupsBy })
+  }
+  say(`${uid} is erased: the account, ${messages} messages in ${topics} topics, and ${files} files`)
+  if (dueAt !== null) {
+    say(
+      `The cluster's own backups forget them with the next one that begins, by ${new Date(dueAt).toISOString()}`,
+    )
+  }
+  say(
+    `If a link between nodes was down or held up just now, their last messages may be left. Then repeat this command with ${uid} when all links work`,
+  )
+  say(
+    'Other places with backups: run flotilla backup erase PLACE for each, also for those of a cluster from which this one was restored',
+  )
+  say(
+    'Not reached: copies of backups elsewhere, what other people have saved or quoted, the id in the audit log and in the invitation that they came by, and a picture from the sign-up that others name (flotilla file delete URL)',
+  )
 }
 
 function accountOf(who: string, where: Whereabouts): Promise<AccountFacts> {
