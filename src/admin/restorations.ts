@@ -61,10 +61,9 @@ export class Restorations {
   readonly #topics: Pick<Topics, 'order'>
   readonly #files: FileCommitter
 
-  /** Without `files` only the manifest is committed. */
-  constructor(topics: Pick<Topics, 'order'>, files?: FileCommitter) {
+  constructor(topics: Pick<Topics, 'order'>, files: FileCommitter) {
     this.#topics = topics
-    this.#files = files ?? { commit: (id, file) => topics.order(id, { kind: 'file-commit', file }) }
+    this.#files = files
   }
 
   /**

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { Restorations } from '../../src/admin/restorations.ts'
 import type { EntityRequest } from '../../src/chat/ask.ts'
 import type { Env } from '../../src/chat/entity.ts'
 import { Name } from '../../src/chat/name.ts'
@@ -7,6 +6,7 @@ import { claimAlias } from '../../src/edge/claim-alias.ts'
 import { Unanswered } from '../../src/edge/topics.ts'
 import type { Topics } from '../../src/edge/topics.ts'
 import { accountOf, beginAccount, holderOf } from '../../src/session/external-ids.ts'
+import { restorationsOf } from './restorations-of.ts'
 import { carl, dora, team, World } from '../chat/world.ts'
 
 const admin = 'operator root'
@@ -19,7 +19,7 @@ async function scene() {
   const rows = [...w.rows.get(carl)!.values()]
   w.ask(carl, { kind: 'close', admin })
   expect(await holderOf(topics, 'shop:42')).toBeNull()
-  const restore = () => new Restorations(topics).account(carl, rows, undefined, admin)
+  const restore = () => restorationsOf(topics).account(carl, rows, undefined, admin)
   return { w, topics, restore }
 }
 
@@ -63,7 +63,7 @@ test('a restore that is refused because the account is there claims none of its 
   const [w, old] = [new World(), new World()]
   old.account(carl, { tags: ['alias:carl'] })
   w.account(carl)
-  const node = new Restorations({ order: async (name, request) => w.ask(name, request) })
+  const node = restorationsOf({ order: async (name, request) => w.ask(name, request) })
   const rows = [...old.rows.get(carl)!.values()]
   expect(await node.account(carl, rows, undefined, admin)).toMatchObject({ error: 'is-there' })
   expect(w.ask('nam:alias:carl', { kind: 'name-find' })).toBeNull()
@@ -74,7 +74,7 @@ test('who was erased stays so, and none of their tags is claimed', async () => {
   w.account(carl, { tags: ['alias:carl'] })
   const rows = [...w.rows.get(carl)!.values()]
   w.ask(carl, { kind: 'close', admin, forget: true })
-  const node = new Restorations({ order: async (name, request) => w.ask(name, request) })
+  const node = restorationsOf({ order: async (name, request) => w.ask(name, request) })
   expect(await node.account(carl, rows, undefined, admin)).toMatchObject({ error: 'was-erased' })
   expect(w.ask('nam:alias:carl', { kind: 'name-find' })).toBeNull()
   // A node of 0.3.4 does not look first.
@@ -90,7 +90,7 @@ test('the alias of a restore that broke off is kept for the next one, until its 
   const ask = async (name: string, request: EntityRequest) => w.ask(name, request)
   const order: Topics['order'] = async (name, request) =>
     request.kind === 'restore-account' ? new Unanswered('queue-full') : ask(name, request)
-  await new Restorations({ order }).account(carl, rows, undefined, admin)
+  await restorationsOf({ order }).account(carl, rows, undefined, admin)
   expect(await claimAlias(ask, 'alias:carl', team, 0)).toBe(false)
   w.ask(carl, { kind: 'close', admin, forget: true })
   expect(await claimAlias(ask, 'alias:carl', team, 0)).toBe(true)

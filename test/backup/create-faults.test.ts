@@ -7,7 +7,6 @@ import { join } from 'node:path'
 import fastify from 'fastify'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { restorationRoutes } from '../../src/admin/restoration-routes.ts'
-import { Restorations } from '../../src/admin/restorations.ts'
 import type { ClusterName } from '../../src/backup/manifest.ts'
 import { Repository } from '../../src/backup/repository.ts'
 import { PlaceFailed, Seal } from '../../src/backup/seal.ts'
@@ -16,6 +15,7 @@ import { program } from '../../src/cli/program.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import { realClock } from '../../src/node/system.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
+import { restorationsOf } from '../admin/restorations-of.ts'
 import { anna, ben, people, pub, team } from '../chat/world.ts'
 import { cutOf } from './cut-of.ts'
 
@@ -54,7 +54,7 @@ async function scene(isOld = false) {
   const app = fastify({ forceCloseConnections: true })
   onTestFinished(() => app.close())
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
-  const restorations = new Restorations({ order: async (name, request) => w.ask(name, request) })
+  const restorations = restorationsOf({ order: async (name, request) => w.ask(name, request) })
   if (!isOld)
     restorationRoutes(app, { people: () => ({ restorations }) as never, refuse: () => null })
   app.get('/healthz', async () => ({ alive: true }))

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import type { AdminAnswer } from '../../src/admin/administration.ts'
-import { Restorations } from '../../src/admin/restorations.ts'
 import { rowsIn, topicRowOf } from '../../src/backup/row-facts.ts'
 import { SingleRestore } from '../../src/backup/single.ts'
 import type { RunningCluster } from '../../src/backup/single.ts'
@@ -14,6 +13,7 @@ import type { FileId } from '../../src/ids/file-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
+import { restorationsOf } from '../admin/restorations-of.ts'
 import { anna, chat, codes, limits, people, pub, team } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
 
@@ -61,7 +61,7 @@ function backUp(w: World, saved = team): (meanwhile?: Meanwhile) => Promise<unkn
   const files = [...w.rows.keys()]
     .filter((id) => id.startsWith('fil:'))
     .map((id) => ({ id, chunks: [], uid: anna }))
-  const node = new Restorations({ order: async (name, request) => w.ask(name, request) })
+  const node = restorationsOf({ order: async (name, request) => w.ask(name, request) })
   const decoded = (rows: Uint8Array): Row[] => rowsIn(rows).map((row) => topicRowOf(row)!)
   return (meanwhile = {}) => {
     const to: Omit<RunningCluster, 'member' | 'account' | 'resumeAccount'> = {

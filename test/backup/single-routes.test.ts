@@ -1,7 +1,6 @@
 import fastify from 'fastify'
 import { expect, onTestFinished, test } from 'vitest'
 import { restorationRoutes } from '../../src/admin/restoration-routes.ts'
-import { Restorations } from '../../src/admin/restorations.ts'
 import { damaged } from '../../src/backup/seal.ts'
 import { SingleRestore } from '../../src/backup/single.ts'
 import { modeText } from '../../src/chat/access-mode.ts'
@@ -18,6 +17,7 @@ import { p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
+import { restorationsOf } from '../admin/restorations-of.ts'
 import { anna, ben, carl, chat, codes, people, pub, team } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
 
@@ -36,7 +36,7 @@ function routesOf(w: World) {
   const app = fastify()
   onTestFinished(() => app.close())
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
-  const restorations = new Restorations({ order: async (name, request) => w.ask(name, request) })
+  const restorations = restorationsOf({ order: async (name, request) => w.ask(name, request) })
   restorationRoutes(app, { people: () => ({ restorations }) as never, refuse: () => null })
   app.post('/v1/restores/*', async () => ({}))
   app.get<{ Params: { topic: string } }>('/v1/topics/:topic', async ({ params }, reply) => {

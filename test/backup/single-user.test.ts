@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import type { AdminAnswer } from '../../src/admin/administration.ts'
-import { Restorations } from '../../src/admin/restorations.ts'
 import { rowsIn, topicRowOf } from '../../src/backup/row-facts.ts'
 import { SingleRestore } from '../../src/backup/single.ts'
 import type { RunningCluster } from '../../src/backup/single.ts'
@@ -14,6 +13,7 @@ import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
+import { restorationsOf } from '../admin/restorations-of.ts'
 import { anna, ben, chat, codes, people, pub, team } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
 
@@ -46,7 +46,7 @@ function backUp(w: World): SingleRestore {
       })),
     ),
   )
-  const node = new Restorations({ order: async (name, request) => w.ask(name, request) })
+  const node = restorationsOf({ order: async (name, request) => w.ask(name, request) })
   const to: Omit<RunningCluster, 'hasFile' | 'file'> = {
     madeAt: async (topic) => factsOf(w, topic)?.created ?? null,
     stateOf: async (uid) => (accountOf(w, uid).erased ? 'erased' : accountOf(w, uid).state),
@@ -240,7 +240,7 @@ test.for([team, anna])('a restore of %s that comes second leaves no claim', asyn
   const rows = rowsOf(w, holder).filter(({ table }) => table < tables.messages)
   const remove = () => w.ask(holder, { kind: holder === team ? 'close-topic' : 'close', admin })
   const restore = (before?: () => Promise<unknown>) => {
-    const node = new Restorations({
+    const node = restorationsOf({
       async order(to, request) {
         if (request.kind === 'alias-or-end') await before?.()
         return w.ask(to, request)

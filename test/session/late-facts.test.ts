@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { Restorations } from '../../src/admin/restorations.ts'
 import { Unanswered } from '../../src/edge/topics.ts'
 import { tellDevice } from '../../src/session/devices.ts'
 import { forRequest } from '../../src/session/deadline.ts'
@@ -7,6 +6,7 @@ import { personOf } from '../../src/session/login-providers.ts'
 import type { SessionDeps } from '../../src/session/session-deps.ts'
 import type { Session } from '../../src/session/session.ts'
 import { Vouching } from '../../src/session/vouching.ts'
+import { restorationsOf } from '../admin/restorations-of.ts'
 import { anna, ben, dora } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
 import { annasWorld, cardIn, nodeOf, passwordIn } from './login-scene.ts'
@@ -249,7 +249,7 @@ test('the address of a restore that broke off is kept for the next one, until it
   const rows = [...w.rows.get(anna)!.values()]
   const admin = 'operator'
   w.ask(anna, { kind: 'close', admin })
-  await new Restorations({
+  await restorationsOf({
     order: async (name, request) =>
       request.kind === 'restore-account' ? new Unanswered('queue-full') : w.ask(name, request),
   }).account(anna, rows, undefined, admin)

@@ -13,6 +13,7 @@ import type { UserId } from '../../src/ids/user-id.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import { isEntityRow, isTopicRow } from '../../src/partition/rows.ts'
 import { groupRange } from '../../src/store/keys.ts'
+import { restorationsOf } from '../admin/restorations-of.ts'
 import type { World } from './world.ts'
 
 const admin = 'root'
@@ -136,7 +137,7 @@ export class Operator {
 
   #cluster(): RunningCluster {
     const { people } = this
-    const to = people.restorations
+    const to = restorationsOf(this.#topics)
     return {
       async madeAt(topic) {
         const found = await people.topic(topic)
