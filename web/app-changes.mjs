@@ -145,6 +145,11 @@ const addressChanges = [
 /** The form for a code had a login token in its address, so in the history. The SDK has that token, too: `[of the app, ours]`. */
 const unprovedChange = ['t.params.token=e.token,', '']
 
+/** After a reload nobody has that token, and a code led to the form to sign in without a word: `[of the app, ours]`. */
+const noToken = 'if(!(e&&t||n))return '
+const signInFirst = `this.handleError(flotilla.say('Sign in to finish. Your code is checked then.'),"info")`
+const noTokenChange = [noToken, `${noToken}i?.resp&&${signInFirst},`]
+
 /** After a wrong code the form sent its field at each key, as another guess. Now it is empty again: `[of the app, ours]`. */
 const wrongCode = '"validate credentials"===e.text?(this.setState({'
 const guessChange = [wrongCode, `${wrongCode}credCode:void 0,`]
@@ -328,7 +333,7 @@ export function changedScript(file, original, version) {
       text = replaced(text, ...change)
     for (const change of [refusedCallChange, endedCallChange, ringChange, hangUpChange])
       text = replaced(text, ...change)
-    for (const change of [unprovedChange, guessChange]) text = replaced(text, ...change)
+    for (const change of [unprovedChange, noTokenChange, guessChange]) text = replaced(text, ...change)
     text = replaced(text, ...forwardChange)
     text = replaced(text, ...alertChange)
     text = replaced(text, ...elementChange)

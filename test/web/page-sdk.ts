@@ -73,6 +73,8 @@ export function loggedInPage(scripts: readonly string[], globals: object = {}, o
 /** A method of the app as the page has it, after a build. It ends where the next one begins. `globals`: the constants that it reads. */
 export function appMethod(name: string, globals = {}): (...args: unknown[]) => void {
   const script = readFileSync(join(root, 'dist/web/umd/index.prod.js'), 'utf8')
-  const [method] = new RegExp(`(?<=})${name}\\(.*?}(?=(handle\\w+|render)\\()`).exec(script)!
+  const [method] = new RegExp(`(?<=})${name}\\(.*?}(?=(handle\\w+|render|static \\w+)\\()`).exec(
+    script,
+  )!
   return runInNewContext(`({ ${method} }).${name}`, globals)
 }

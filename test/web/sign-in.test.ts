@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { loggedInPage } from './page-sdk.ts'
+import { appMethod, loggedInPage } from './page-sdk.ts'
 
 function pageAt(hash: string) {
   const location = { hash, replace: (address: string) => (location.hash = address) }
@@ -49,4 +49,15 @@ test.for([
   flotilla.app = undefined
   expect(flotilla.putsLinkAside(app)).toBe(true)
   expect([state, location.hash]).toEqual([{ requestedTopic: 'grpA' }, after])
+})
+
+test('after a reload, who enters their code is told to sign in', () => {
+  const { flotilla, said } = pageAt('#cred?method=email')
+  const doLogin = appMethod('doLogin', { flotilla, gi: { A: { navigateTo: () => {} } } })
+  const tinode = { isAuthenticated: () => false, getAuthToken: () => null }
+  const app = { ...flotilla.app, tinode, setState: () => {} }
+  doLogin.call(app, null, null, undefined, {})
+  expect(said).toEqual([])
+  doLogin.call(app, null, null, undefined, { meth: 'email', resp: '123456' })
+  expect(said).toEqual(['Sign in to finish. Your code is checked then.'])
 })
