@@ -22,7 +22,10 @@
   const askedItem = 'asked-for'
   const dropLink = () => sessionStorage.removeItem(askedItem)
   const waiting = sessionStorage.getItem(askedItem)
-  if (!hasJustCome && waiting) {
+  /** There as well: who has asked, if they were logged in. While the tab was away, another one may have logged them out. */
+  const askerItem = 'asked-by'
+  const asker = sessionStorage.getItem(askerItem)
+  if (!hasJustCome && waiting && (!asker || asker === localStorage.getItem('kept-for'))) {
     // Until the login the app keeps the chat out of the address.
     const address = location.hash.replace(/^#?([^/?]*)[^?]*/, `#$1/${waiting}`)
     history.replaceState(history.state, '', address)
@@ -114,6 +117,7 @@
   const mark = () => {
     history.replaceState({}, '')
     sessionStorage.setItem(askedItem, askedChat() ?? '')
+    sessionStorage.setItem(askerItem, flotilla.app?.tinode.getCurrentUserID() ?? '')
   }
   mark()
   window.addEventListener('popstate', ({ state }) => {

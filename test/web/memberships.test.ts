@@ -18,6 +18,7 @@ async function pageWith(rows: object[], type = 'reload', tab = storage(), hash =
     location,
     history,
     sessionStorage: tab,
+    localStorage: storage({ 'kept-for': 'usrAnn' }),
   })
   const { tinode, flotilla } = page
   const [me, chat] = [tinode.getMeTopic(), tinode.getTopic('grpA')]
@@ -337,4 +338,15 @@ test.for([[[]], [[{ topic: 'grpA' }]]])('the app hears once of the list %j', asy
   me.onSubsUpdated = () => heard++
   me._processMetaSubs(rows)
   expect(heard).toBe(1)
+})
+
+test.for([
+  ['usrAnn', 'grpA'],
+  ['usrBen', undefined],
+])('Ann comes back to a tab in which %s has asked for a chat', async ([user, asked]) => {
+  const { tinode, tab, arrive } = await pageWith([])
+  tinode._myUID = user
+  arrive('link')
+  const { flotilla } = await pageWith([], 'back_forward', tab)
+  expect(flotilla.askedChat()).toBe(asked)
 })
