@@ -52,6 +52,13 @@ const againChange = [
   'retrySend(e){e._fatal=!1,this.props.tinode.getTopic(this.state.topic).publishMessage(e).catch(e=>this.props.onError(e.message,"err"))}',
 ]
 
+/**
+ * The view attaches its chat when the app becomes "ready". If the list of chats was drawn between two connections, that was too early,
+ * and did not happen again: `[of the app, ours]`.
+ */
+const unlessReady = 'this.state.ready||'
+const readyChange = [unlessReady, `${unlessReady}flotilla.app&&!this.tinode.isAuthenticated()||`]
+
 /** "Retry" made another message of the content alone: `[of the app, ours]`. */
 const retryChange = [
   'if(!s||!s.flushMessage(e.seq))return;const i=s.createMessage(e.content,!1);',
@@ -334,6 +341,7 @@ export function changedScript(file, original, version) {
     for (const change of [refusedCallChange, endedCallChange, ringChange, hangUpChange])
       text = replaced(text, ...change)
     for (const change of [unprovedChange, noTokenChange, guessChange]) text = replaced(text, ...change)
+    text = replaced(text, ...readyChange)
     text = replaced(text, ...forwardChange)
     text = replaced(text, ...alertChange)
     text = replaced(text, ...elementChange)

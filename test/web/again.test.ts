@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { loggedInPage } from './page-sdk.ts'
+import { appMethod, loggedInPage } from './page-sdk.ts'
 
 const query = { what: 'desc sub' }
 
@@ -68,4 +68,18 @@ test('the pauses differ, so that a crowd of pages does not ask again at once', a
   const { refusePart, pauses } = await attachedPage()
   for (let n = 0; n < 3; n++) refusePart('me', 503)
   expect(new Set(pauses).size).toBe(3)
+})
+
+test('a list that is drawn without a connection does not use up the signal to open the chat', () => {
+  const { flotilla, tinode } = loggedInPage([])
+  const Bi = { prepareSearchableContacts: () => [] }
+  const drawList = appMethod('resetContactList', { flotilla, Bi })
+  const state = { ready: false }
+  const app = { tinode, state, setState: (change: object) => Object.assign(state, change) }
+  tinode._authenticated = false
+  drawList.call(app)
+  expect(state.ready).toBe(false)
+  tinode._authenticated = true
+  drawList.call(app)
+  expect(state.ready).toBe(true)
 })
