@@ -160,6 +160,11 @@ const noTokenChange = [noToken, `${noToken}i?.resp&&${signInFirst},`]
 /** After a wrong code the form sent its field at each key, as another guess. Now it is empty again: `[of the app, ours]`. */
 const wrongCode = '"validate credentials"===e.text?(this.setState({'
 const guessChange = [wrongCode, `${wrongCode}credCode:void 0,`]
+/** The same for a further address of somebody who is logged in. */
+const otherGuessChange = [
+  '"contacts"))).catch(e=>this.handleError(e.message,"err")):',
+  '"contacts"))).catch(e=>{this.setState({credCode:void 0}),this.handleError(e.message,"err")}):',
+]
 
 /** After a login, and after an address was confirmed, `sign-in.js` takes out what has proved it: `[of the app, ours, how often]`. */
 const usedCodeChange = ['(window.location.hash,"contacts")', '(flotilla.withoutCode(),"contacts")', 2]
@@ -340,7 +345,8 @@ export function changedScript(file, original, version) {
       text = replaced(text, ...change)
     for (const change of [refusedCallChange, endedCallChange, ringChange, hangUpChange])
       text = replaced(text, ...change)
-    for (const change of [unprovedChange, noTokenChange, guessChange]) text = replaced(text, ...change)
+    for (const change of [unprovedChange, noTokenChange, guessChange, otherGuessChange])
+      text = replaced(text, ...change)
     text = replaced(text, ...readyChange)
     text = replaced(text, ...forwardChange)
     text = replaced(text, ...alertChange)

@@ -61,3 +61,14 @@ test('after a reload, who enters their code is told to sign in', () => {
   doLogin.call(app, null, null, undefined, { meth: 'email', resp: '123456' })
   expect(said).toEqual(['Sign in to finish. Your code is checked then.'])
 })
+
+test('a wrong code for a further address leaves the form, which would send it again at each key', async () => {
+  const { flotilla, tinode, answer, said } = pageAt('#cred?method=email&code=111111')
+  const state = { credCode: '111111' }
+  const app = { ...flotilla.app, setState: (change: object) => Object.assign(state, change) }
+  await tinode.getMeTopic().subscribe()
+  answer.code = 406
+  appMethod('handleValidateCredentialsRequest').call(app, 'email', state.credCode)
+  await expect.poll(() => said, { interval: 1 }).toHaveLength(1)
+  expect(state.credCode).toBeUndefined()
+})
