@@ -89,12 +89,16 @@ export function isHealthy(scene: Scene, led: Led, voters: readonly NodeIndex[]):
   return isMajority(up, voters.length)
 }
 
-/** Only a learner itself knows whether it is still muted. As a voter it could then elect nobody. */
+/**
+ * Only a learner itself knows whether it is still muted. As a voter it could then elect nobody. One that
+ * lacks the change that added it may still obey an old order to drop the group, and be muted by that.
+ */
 export function isCaughtUp(scene: Scene, led: Led, node: NodeIndex): boolean {
   if (node === led.by.node) return true
   const member = memberOf(led, node)
   if (member === undefined || member.snapshot || !isUp(scene, led, node)) return false
   if (member.learner && scene.reports.get(node)?.muted?.includes(led.group.group)) return false
+  if (member.learner && member.match < (led.group.confIndex ?? 0)) return false
   return member.match > 0 && member.match + scene.limits.maxLagEntries >= led.group.commit
 }
 

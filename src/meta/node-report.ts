@@ -50,6 +50,8 @@ export interface LedGroup {
    */
   readonly sealed: boolean
   readonly commit: number
+  /** Index of the last change of members. Missing: an older version. */
+  readonly confIndex?: number
   /** Everybody to whom the leader replicates. The leader itself may be in it or not. */
   readonly members: readonly LedMember[]
 }

@@ -286,6 +286,7 @@ export class PlacementLink {
       pending: confPending,
       sealed: this.#seals.isSealed(group, status),
       commit,
+      confIndex: group.log.conf?.index ?? 0,
       members: Object.entries(progress).map(([key, it]) => {
         const node = Number(key)
         const keepsUp = it.state === 'replicate' && this.#deps.isUp(node)

@@ -1,10 +1,15 @@
 import { afterEach, expect, test } from 'vitest'
-import type { DropOrder } from '../../src/meta/node-report.ts'
+import { isCaughtUp, sceneOf } from '../../src/meta/group-scene.ts'
+import { defaultPlacementLimits } from '../../src/meta/node-report.ts'
+import type { ConfStep, DropOrder } from '../../src/meta/node-report.ts'
+import { PlacementLink } from '../../src/placement/placement-link.ts'
+import type { PlacementLinkDeps } from '../../src/placement/placement-link.ts'
 import { Replicas } from '../../src/placement/replicas.ts'
 import type { ReplicaDeps } from '../../src/placement/replicas.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { Cluster } from '../group/cluster.ts'
 import { ListMachine } from '../group/list-machine.ts'
+import { frozenState } from '../meta/seeds.ts'
 
 let cluster: Cluster
 
@@ -36,6 +41,17 @@ async function backAfter(
   leader.proposeConfChange({ transition: 'auto', steps, context: new Uint8Array(0) })
   await cluster.write('d')
   await cluster.time.advance(1_000)
+  const replicas = await startThird(left, table)
+  await cluster.time.advance(5_000)
+  return { replicas, order: orderOfNow() }
+}
+
+function orderOfNow(): DropOrder {
+  const { term, commit } = cluster.group(1).status()
+  return { kind: 'drop', to: 3, group: 1, term, commit, tableVersion: 2 }
+}
+
+async function startThird(left: ReturnType<Cluster['kill']>, table = movedAway): Promise<Replicas> {
   const { host, log, store } = await cluster.boot(3, left, [])
   const machine = await ListMachine.open(1, store)
   const state = { partitions: 1, table }
@@ -62,9 +78,7 @@ async function backAfter(
   const replicas = new Replicas(deps as unknown as ReplicaDeps)
   await replicas.start()
   machine.group = cluster.group(3)
-  await cluster.time.advance(5_000)
-  const { term, commit } = leader.status()
-  return { replicas, order: { kind: 'drop', to: 3, group: 1, term, commit, tableVersion: 2 } }
+  return replicas
 }
 
 test('P8: a node that has lost the end of its log drops a group that has moved away', async () => {
@@ -124,3 +138,69 @@ test('but not once a later leader has given it an entry, even if that leader is 
   await cluster.time.advance(1_000)
   expect(replicas.held).toEqual([0, 1])
 })
+
+async function change(kind: ConfStep['kind']): Promise<void> {
+  const steps = [{ kind, id: 3 }]
+  cluster.group(1).proposeConfChange({ transition: 'auto', steps, context: new Uint8Array(0) })
+  await cluster.time.advance(1_000)
+}
+
+/** Node 1 reports, and makes node 3 a voter if placement would. */
+async function promoteIfFit(): Promise<void> {
+  const state = frozenState(3)
+  const deps = {
+    self: 1,
+    meta: { removals: { judgeBy() {} }, state: () => state },
+    replicas: { groups: () => [cluster.group(1)], get: () => undefined },
+    others: () => [],
+    files: () => ({}),
+    isUp: () => true,
+    secrets: { accepted: [] },
+    space: {},
+    clock: cluster.time,
+    timers: cluster.time,
+    metrics: noMetrics,
+  }
+  const link = new PlacementLink(deps as unknown as PlacementLinkDeps)
+  await cluster.time.advance(1_000)
+  link.close()
+  const reports = link.reports()
+  reports.set(3, { node: 3, bootId: 1, tableVersion: 3, holds: [1], leads: [] })
+  const scene = sceneOf({ state, reports, limits: defaultPlacementLimits })
+  if (isCaughtUp(scene, scene.leaders.get(1)!, 3)) await change('add-voter')
+}
+
+test.for(['the same term', 'a later term'])(
+  'P8: a learner that has only old entries gets no vote, because it would obey an old order to drop: %s',
+  async (when) => {
+    cluster = await Cluster.start({ voters: [1, 3], group: { maxSizePerMsg: 1 } })
+    cluster.kill(2)
+    cluster.group(1).campaign()
+    await cluster.write('a')
+    await change('remove')
+    cluster.cut.add('1>3')
+    cluster.group(1).propose(Buffer.from('b'), cluster.group(1).term)
+    await cluster.time.advance(100)
+    const order = orderOfNow()
+    if (when === 'a later term') await cluster.boot(1, cluster.kill(1))
+    await cluster.time.advance(5_000)
+    // The move is taken back. Node 3 gets what the order knows of, and no more.
+    cluster.heal()
+    const { log } = cluster.group(3)
+    cluster.isLost = (_from, _to, m) => m.kind === 'append' && log.lastIndex() >= order.commit
+    await change('add-learner')
+    await promoteIfFit()
+    expect(cluster.group(1).status().progress[3]?.match).toBe(order.commit)
+    // A start takes it back to the table of the order, which comes only now.
+    const replicas = await startThird(cluster.kill(3))
+    replicas.drop(order)
+    await cluster.time.advance(5_000)
+    expect(replicas.held).toEqual([0])
+    cluster.isLost = () => false
+    await cluster.open(cluster.node(3), 1, null)
+    await cluster.time.advance(5_000)
+    await cluster.write('c')
+    await promoteIfFit()
+    expect(cluster.group(1).status().config.voters).toEqual([1, 3])
+  },
+)
