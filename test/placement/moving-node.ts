@@ -1,5 +1,4 @@
 import { GroupHost } from '../../src/group/group-host.ts'
-import { finishInstalls } from '../../src/group/staging.ts'
 import type { NodeIndex } from '../../src/ids/node-index.ts'
 import { MetaGroup } from '../../src/meta/meta-group.ts'
 import { registerMessages } from '../../src/node/message-table.ts'
@@ -7,7 +6,9 @@ import { RaftLinks } from '../../src/node/raft-links.ts'
 import type { Partition } from '../../src/partition/partition.ts'
 import { MessageRouter } from '../../src/peer/message-router.ts'
 import { FirstLeaders } from '../../src/placement/first-leaders.ts'
+import { FullDisks } from '../../src/placement/full-disks.ts'
 import { Handover } from '../../src/placement/handover.ts'
+import { prepareGroups } from '../../src/placement/lost-tail.ts'
 import { MetaLink } from '../../src/placement/meta-link.ts'
 import { PlacementLink } from '../../src/placement/placement-link.ts'
 import { Replicas } from '../../src/placement/replicas.ts'
@@ -27,6 +28,8 @@ import type { MovingWorld } from './moving-world.ts'
 export class MovingNode extends ChaosNode {
   readonly disk: FaultyDisk
   readonly atDeath: (() => void)[] = []
+  /** Only its reserve is left, so the log still writes. */
+  readonly space = { isFull: false }
   /** False until it has read its disk. */
   isOpen = false
   log!: SegmentedLog
@@ -57,20 +60,23 @@ export class MovingNode extends ChaosNode {
 
   override async open(): Promise<void> {
     const world = this.#world
-    const { index: self, store, hub, owner } = this
+    const { index: self, hub, owner } = this
     const deps = depsOf(this, world)
     this.log = await SegmentedLog.openOn(this.disk, { ...deps, segmentBytes: 2 ** 15 })
     const { log } = this
-    await finishInstalls(log, store)
+    const config = { self: { data: 'no-such-folder' }, joined: null, nodes: world.seed.members }
+    await prepareGroups(config as never, { ...deps, log })
     const link = (this.#metaLink = new MetaLink(deps, deps.bootId))
     const forward: MetaLink['forward'] = (lead, command) => link.forward(lead, command)
-    const { seed, limits, bounds: memory, deliveries } = world
+    const { limits, bounds: memory, deliveries } = world
+    const seed = self > world.seed.members.length ? null : world.seed
     const meta = (this.meta = await MetaGroup.open({ ...deps, seed, log: deps.logger, forward }))
     link.connect(meta, deps.post)
     const groups = (this.host = new GroupHost({
       ...deps,
       node: self,
       log,
+      space: this.space,
       random: this.#dice,
       metrics: { ...noMetrics, counter: (name) => ({ add: () => world.onCount(this, name) }) },
       peers: new RaftLinks(() => ({ post: deps.post, bytesFrom: () => 0 }) as never),
@@ -111,7 +117,7 @@ export class MovingNode extends ChaosNode {
   }
 
   #place(deps: ReturnType<typeof depsOf>): void {
-    const { meta, replicas, topics } = this
+    const { meta, replicas, topics, space } = this
     const placement = (this.#placement = new PlacementLink({
       ...deps,
       meta,
@@ -122,12 +128,17 @@ export class MovingNode extends ChaosNode {
       hasBucket: false,
       isDraining: () => false,
       secrets: { accepted: [] },
-      space: { isFull: false },
+      space,
     }))
-    const leading = { ...deps, groups: () => replicas.groups(), table: () => meta.state()!.table }
+    const leading = {
+      ...deps,
+      groups: () => replicas.groups(),
+      table: () => meta.state()?.table ?? null,
+    }
+    const full = new FullDisks({ ...leading, space, reports: () => placement.reports() })
     this.#handover = new Handover({
       ...leading,
-      isFull: () => false,
+      isFull: (node) => full.has(node),
       isBehind: (node) => placement.reports().get(node)?.behind === true,
       writers: topics.writers,
     })

@@ -7,6 +7,7 @@ import { faults } from '../topic/chaos-faults.ts'
 import { schedule } from '../topic/chaos-publishes.ts'
 import { ChaosRun } from '../topic/chaos-run.ts'
 import { Dice } from '../topic/chaos-time.ts'
+import { MovingMishaps } from './moving-mishaps.ts'
 import type { MovingNode } from './moving-node.ts'
 import { MovingWorld } from './moving-world.ts'
 
@@ -18,12 +19,14 @@ export class MovingStory {
   readonly run: ChaosRun
   readonly world: MovingWorld
   readonly #dice: Dice
+  readonly #mishaps: MovingMishaps | null
   #isOver = false
 
-  constructor(seed: number, factor: number) {
+  constructor(seed: number, factor: number, hasMishaps: boolean) {
     this.#dice = new Dice(seed + 2 ** 20)
-    this.world = new MovingWorld(factor, new Dice(this.#dice.below(2 ** 30)))
+    this.world = new MovingWorld(factor, new Dice(this.#dice.below(2 ** 30)), hasMishaps ? 1 : 0)
     this.run = new ChaosRun(seed, false, this.world)
+    this.#mishaps = hasMishaps ? new MovingMishaps(this.run, this.world, this.#dice) : null
   }
 
   /** What went wrong; nothing when all is well. */
@@ -46,11 +49,13 @@ export class MovingStory {
         if (dice.chance(busy)) run.act(dice)
         if (chosen.length > 0 && dice.chance(6)) dice.pick(chosen)(run, dice)
         if (dice.chance(8)) this.#changeMind(this.#anyNode())
+        this.#mishaps?.draw()
       }
       await world.time.run(dice.below(200))
     }
     this.#isOver = true
     run.note('the faults end')
+    await this.#mishaps?.end()
     await world.endFaults()
     await this.#settle()
     if (world.complaints.length + run.truth.wrongs.length > 0)
@@ -70,7 +75,9 @@ export class MovingStory {
   /** Drains the node, or takes that back. */
   #changeMind(index: NodeIndex): void {
     const { world } = this
-    const expect = world.state.members[index - 1]!.state
+    const expect = world.state.members[index - 1]?.state
+    if (expect !== 'active' && expect !== 'draining') return
+    if (expect === 'active' && this.#mishaps?.needsAll === true) return
     const state = expect === 'active' ? 'draining' : 'active'
     this.run.note(`${index} is to be ${state}`)
     // So words of one life of a replica, or for it, may arrive in the next.
@@ -101,7 +108,7 @@ export class MovingStory {
     time.after(this.#dice.below(6_000), () => {
       for (const pair of pairs) links.cut.delete(pair.join(' '))
     })
-    if (state.members[index - 1]!.state === 'active') this.#changeMind(index)
+    if (state.members[index - 1]?.state === 'active') this.#changeMind(index)
   }
 
   /** Each step of a move is a moment to take it back, and for the node to fail. */
@@ -143,7 +150,9 @@ export class MovingStory {
   /** Null: each node holds what the table says and no more, as a voter, and the preferred owners lead. */
   #unsettled(): string | null {
     const { world } = this
-    if (world.living.length < world.count) return 'a node does not start'
+    if (world.living.length + world.absent.size < world.count) return 'a node does not start'
+    if (world.state.members.some(({ state }) => state === 'joining')) return 'a join does not end'
+    if (world.living.some(({ log }) => log.lostTail)) return 'a node is not refilled'
     for (const { id } of world.groups) {
       const wanted = world.holders(id).map(({ index }) => index)
       for (const { index, replicas, host, owner } of world.living) {

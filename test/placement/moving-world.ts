@@ -8,6 +8,7 @@ import type { Receiver } from '../../src/partition/receiver.ts'
 import type { Logger } from '../../src/ports.ts'
 import type { Entry } from '../../src/raft/entry.ts'
 import { placed } from '../../src/ring/table.ts'
+import { segmentHeadBytes } from '../../src/store/segment.ts'
 import type { PeerMessage } from '../../src/wire/peer-frames.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { LeakyStore } from '../group/leaky-store.ts'
@@ -17,6 +18,9 @@ import { ChaosWorld, complaining, partitions } from '../topic/chaos-world.ts'
 import { MovingNode } from './moving-node.ts'
 import { MovingStreams } from './moving-streams.ts'
 
+/** What nodes rightly log as errors after a lost tail. */
+const ofLostTail = /^(acknowledged records are missing|rows without their log)/
+
 /** The world of the topics' chaos, in which Raft elects and placement moves. Its groups only note what has committed. */
 export class MovingWorld extends ChaosWorld {
   readonly seed: MetaState
@@ -25,6 +29,10 @@ export class MovingWorld extends ChaosWorld {
   readonly deliveries: DeliveryOptions
   /** What a hook was told, by the id of the event. */
   readonly hooked = new Map<string, string>()
+  /** Nodes that do not start: they have yet to join, or were removed. */
+  readonly absent = new Set<NodeIndex>()
+  /** Nodes whose next start finds the log cut. */
+  readonly losing = new Set<NodeIndex>()
   /** Hears what nodes write to their logs for people. */
   onLine: (node: MovingNode, text: string, fields: object) => void = () => {}
   /** Hears of each counter of groups that rises. */
@@ -33,15 +41,17 @@ export class MovingWorld extends ChaosWorld {
   /** By group and term. */
   readonly #leaders = new Map<string, NodeIndex>()
 
-  constructor(replicationFactor: number, dice: Dice) {
-    super(replicationFactor + 1 + dice.below(2), dice)
+  /** `joiners`: nodes beside the founders. */
+  constructor(replicationFactor: number, dice: Dice, joiners: number) {
+    super(replicationFactor + 1 + dice.below(2) + joiners, dice)
     this.#dice = dice
     const zones = dice.pick([[''], ['a', 'b'], ['a', 'b', 'c']])
-    const members = Array.from({ length: this.count }, (_, i) => {
+    const members = Array.from({ length: this.count - joiners }, (_, i) => {
       const name = `node-${i + 1}`
       return { name, address: `${name}:1`, clientAddress: '', zone: dice.pick(zones) }
     })
     this.seed = seedState({ clusterId: 'c', members, partitions, replicationFactor, vnodes: 8 })
+    for (let i = members.length + 1; i <= this.count; i++) this.absent.add(i)
     this.compactEvery = dice.pick([10, 40, 1_000])
     this.streams = new MovingStreams(this, dice)
     this.deliveries = { receivers: [this.#hook()], keepBytes: 2 ** 30, keepMs: 2 ** 30 }
@@ -72,6 +82,7 @@ export class MovingWorld extends ChaosWorld {
 
   /** Does not wait until the node is open, because that takes time. */
   override boot(index: NodeIndex): Promise<MovingNode> {
+    if (this.absent.has(index)) return Promise.resolve(this.node(index))
     const dice = this.#dice
     const before = this.nodes.get(index) as MovingNode | undefined
     const [rows, disk] = [before?.store.rows ?? new LeakyStore(), before?.disk ?? new FaultyDisk()]
@@ -82,7 +93,10 @@ export class MovingWorld extends ChaosWorld {
     const own = new Dice(dice.below(2 ** 30))
     const node = new MovingNode(index, this, rows.reopened(power), left, own)
     this.nodes.set(index, node)
-    node.open().catch((error: Error) => this.complaints.push(`start of ${index}: ${error.stack}`))
+    const opened = this.losing.delete(index)
+      ? cutTail(left, own).then(() => node.open())
+      : node.open()
+    opened.catch((error: Error) => this.complaints.push(`start of ${index}: ${error.stack}`))
     return Promise.resolve(node)
   }
 
@@ -103,8 +117,11 @@ export class MovingWorld extends ChaosWorld {
     }
     const errors = complaining(this.complaints, node.index)
     // Faults may keep a leader from committing. The end of a story shows if that lasts.
-    const error = (fields: object, text: string): void =>
-      text.startsWith('this leader cannot commit') ? hear(fields, text) : errors.error(fields, text)
+    const error = (fields: object, text: string): void => {
+      const isStuck = text.startsWith('this leader cannot commit')
+      if (isStuck || (node.log.lostTail && ofLostTail.test(text))) hear(fields, text)
+      else errors.error(fields, text)
+    }
     const logger: Logger = { ...errors, info: hear, warn: hear, error, child: () => logger }
     return logger
   }
@@ -156,4 +173,13 @@ export class MovingWorld extends ChaosWorld {
       lost: ({ count }) => Promise.resolve(void this.complaints.push(`${count} events are lost`)),
     }
   }
+}
+
+/** The last segment loses up to 4 KiB of what was written to it. */
+async function cutTail(disk: FaultyDisk, dice: Dice): Promise<void> {
+  const segments = (await disk.list()).filter((name) => name.endsWith('.seg'))
+  disk.damage(segments.toSorted().at(-1)!, (bytes) => {
+    const end = bytes.findLastIndex((byte) => byte !== 0) - dice.below(4_096)
+    return bytes.subarray(0, Math.max(end, segmentHeadBytes))
+  })
 }

@@ -14,7 +14,7 @@ function seeds(): number[] {
 test.for(seeds())(
   'P8: partitions move away and back while nodes fail, and nothing is lost or left: seed %i',
   async (seed) => {
-    const story = new MovingStory(seed, factors[seed % factors.length]!)
+    const story = new MovingStory(seed, factors[seed % factors.length]!, seed % 3 === 2)
     story.run.trace = CHAOS_SEED !== undefined
     expect(await story.play(100)).toEqual([])
   },
