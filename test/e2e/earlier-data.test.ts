@@ -49,6 +49,7 @@ const versions = [
   '0.3.31',
   '0.3.32',
   '0.3.33',
+  '0.3.34',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
