@@ -8,7 +8,7 @@ import type { Receiver } from '../../src/partition/receiver.ts'
 import type { Logger } from '../../src/ports.ts'
 import type { Entry } from '../../src/raft/entry.ts'
 import { placed } from '../../src/ring/table.ts'
-import { segmentHeadBytes } from '../../src/store/segment.ts'
+import { segmentHeadBytes, segmentName } from '../../src/store/segment.ts'
 import type { PeerMessage } from '../../src/wire/peer-frames.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { LeakyStore } from '../group/leaky-store.ts'
@@ -175,9 +175,13 @@ export class MovingWorld extends ChaosWorld {
   }
 }
 
-/** The last segment loses up to 4 KiB of what was written to it. */
+/**
+ * The last segment loses up to 4 KiB of what was written to it. Not if the first is gone: its entries may have been written again
+ * just there. Their loss is damage, and the nodes of this world do not put a damaged folder aside.
+ */
 async function cutTail(disk: FaultyDisk, dice: Dice): Promise<void> {
   const segments = (await disk.list()).filter((name) => name.endsWith('.seg'))
+  if (!segments.includes(segmentName(1))) return
   disk.damage(segments.toSorted().at(-1)!, (bytes) => {
     const end = bytes.findLastIndex((byte) => byte !== 0) - dice.below(4_096)
     return bytes.subarray(0, Math.max(end, segmentHeadBytes))
