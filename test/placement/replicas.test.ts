@@ -139,6 +139,18 @@ test('but not once a later leader has given it an entry, even if that leader is 
   expect(replicas.held).toEqual([0, 1])
 })
 
+test('nor while it follows a later leader, who may count on its old entries', async () => {
+  const { replicas, order } = await backAfter(campaignUnheard)
+  cluster.isLost = (_from, to, m) => to === 3 && m.kind === 'append'
+  await change('add-learner')
+  await cluster.time.advance(5_000)
+  const { lead, log } = cluster.group(3)
+  expect([lead > 0, log.term(log.lastIndex())]).toEqual([true, order.term])
+  replicas.drop(order)
+  await cluster.time.advance(1_000)
+  expect(replicas.held).toEqual([0, 1])
+})
+
 async function change(kind: ConfStep['kind']): Promise<void> {
   const steps = [{ kind, id: 3 }]
   cluster.group(1).proposeConfChange({ transition: 'auto', steps, context: new Uint8Array(0) })
