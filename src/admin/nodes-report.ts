@@ -1,5 +1,6 @@
 import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import { isSameNodes } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { FileKeepers } from '../meta/file-keepers.ts'
 import type { FileReport } from '../meta/file-keepers.ts'
@@ -81,7 +82,5 @@ function isThere(led: LedPartition | undefined, replicas: readonly NodeIndex[]):
   if (led === undefined) return false
   const { voters, outgoing, learners, learnersNext } = led.conf
   const isSettled = outgoing.length + learners.length + learnersNext.length === 0
-  return (
-    isSettled && voters.length === replicas.length && replicas.every((it) => voters.includes(it))
-  )
+  return isSettled && isSameNodes(replicas, voters)
 }

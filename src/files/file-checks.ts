@@ -1,4 +1,5 @@
 import type { GroupId } from '../ids/group-id.ts'
+import { isSameNodes } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 
 export interface FileChecksDeps {
@@ -74,9 +75,4 @@ export class FileChecks {
       isSameNodes(check.voters, this.#deps.votersOf(partition) ?? [])
     return isSame ? check : undefined
   }
-}
-
-/** In any order. */
-export function isSameNodes(a: readonly NodeIndex[], b: readonly NodeIndex[]): boolean {
-  return a.length === b.length && a.every((node) => b.includes(node))
 }

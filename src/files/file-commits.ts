@@ -1,9 +1,9 @@
 import type { EntityRequest, EntityResponse, FileFacts } from '../chat/ask.ts'
 import { Unanswered } from '../edge/topics.ts'
 import type { FileId } from '../ids/file-id.ts'
+import { isSameNodes } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Copies } from './copies.ts'
-import { isSameNodes } from './file-checks.ts'
 import { FileUnavailable, keepWritten } from './file-store.ts'
 import type { FileStore } from './file-store.ts'
 

@@ -16,3 +16,8 @@ export const maxNodeIndex: NodeIndex = 1023
 export function isNodeIndex(value: unknown): value is NodeIndex {
   return Number.isInteger(value) && (value as number) >= 1 && (value as number) <= maxNodeIndex
 }
+
+/** In any order. */
+export function isSameNodes(a: readonly NodeIndex[], b: readonly NodeIndex[]): boolean {
+  return a.length === b.length && a.every((node) => b.includes(node))
+}

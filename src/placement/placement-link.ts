@@ -5,7 +5,7 @@ import { isBehind } from '../group/catch-up.ts'
 import type { Group } from '../group/group.ts'
 import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
-import { noNode } from '../ids/node-index.ts'
+import { isSameNodes, noNode } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { memberAt } from '../meta/meta-state.ts'
@@ -363,13 +363,9 @@ type Conf = LedGroup['conf']
 function isSameConf(a: Conf, b: Conf): boolean {
   return (
     a.autoLeave === b.autoLeave &&
-    isSameSet(a.voters, b.voters) &&
-    isSameSet(a.outgoing, b.outgoing) &&
-    isSameSet(a.learners, b.learners) &&
-    isSameSet(a.learnersNext, b.learnersNext)
+    isSameNodes(a.voters, b.voters) &&
+    isSameNodes(a.outgoing, b.outgoing) &&
+    isSameNodes(a.learners, b.learners) &&
+    isSameNodes(a.learnersNext, b.learnersNext)
   )
-}
-
-function isSameSet(a: readonly number[], b: readonly number[]): boolean {
-  return a.length === b.length && a.every((it) => b.includes(it))
 }
