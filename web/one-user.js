@@ -36,7 +36,7 @@
     document.body.replaceChildren()
     await work
     isLeaving = true
-    if (!keepsLink) flotilla.dropLink()
+    if (!keepsLink) flotilla.dropLink?.() // `memberships.js` may not have come yet
     history.replaceState(null, '', location.pathname + location.search)
     location.reload()
   }

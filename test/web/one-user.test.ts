@@ -55,6 +55,12 @@ test.for([
   expect(state.isLoadedAgain).toBe(isLoadedAgain)
 })
 
+test('a page that hears of a logout before all its scripts have come loads again', async () => {
+  const { hearOfLogout, state } = pageWith({ 'auth-token': '{}' }, { dropLink: undefined })
+  await hearOfLogout()
+  expect(state.isLoadedAgain).toBe(true)
+})
+
 test('late news of a logout do not end the next login', async () => {
   const { localStorage, hear, state } = pageWith({}, loggedIn)
   localStorage.setItem('auth-token', '{}')
