@@ -7,7 +7,7 @@
   const { flotilla, tinode: sdk } = /** @type {any} */ (window)
   const { Tinode } = sdk
   const { delTopic, leave, subscribe } = Tinode.prototype
-  const { openChat, say } = flotilla
+  const { keptFor, openChat, say } = flotilla
 
   /** The chat that a new address asks for. A notice asks for none: it may be older than a block. */
   const askedFor = () => (/[?&]notice=/.test(location.hash) ? undefined : openChat())
@@ -25,7 +25,7 @@
   /** There as well: who has asked, if they were logged in. While the tab was away, another one may have logged them out. */
   const askerItem = 'asked-by'
   const asker = sessionStorage.getItem(askerItem)
-  if (!hasJustCome && waiting && (!asker || asker === localStorage.getItem('kept-for'))) {
+  if (!hasJustCome && waiting && (!asker || asker === keptFor())) {
     // Until the login the app keeps the chat out of the address.
     const address = location.hash.replace(/^#?([^/?]*)[^?]*/, `#$1/${waiting}`)
     history.replaceState(history.state, '', address)

@@ -138,5 +138,5 @@
   }
   const whyLoggedOut = () => localStorage.getItem(whyItem)
 
-  Object.assign(flotilla, { loggedIn, loggedOut, tokenRefused, whyLoggedOut })
+  Object.assign(flotilla, { keptFor, loggedIn, loggedOut, tokenRefused, whyLoggedOut })
 })()

@@ -13,7 +13,7 @@ async function pageWith(rows: object[], type = 'reload', tab = storage(), hash =
     location.hash = address
   }
   const history = { state: null as unknown, replaceState }
-  const page = loggedInPage(['memberships.js'], {
+  const page = loggedInPage(['one-user.js', 'memberships.js'], {
     performance: { getEntriesByType: () => [{ type }] },
     location,
     history,
