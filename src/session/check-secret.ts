@@ -12,7 +12,7 @@ import { cures } from './cures.ts'
 import { forRequest, inTime } from './deadline.ts'
 import type { RequestDeps } from './deadline.ts'
 import { personOf } from './login-providers.ts'
-import { isRefusal, refusal } from './refusal.ts'
+import { accountSuspended, isRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { loginAndPassword, maxLoginLength } from './secret.ts'
 import type { SessionDeps } from './session-deps.ts'
@@ -110,7 +110,7 @@ function personBehind(
 ): Person | Refusal {
   if (card === undefined) return refusal('no-owner')
   if (card === null) return refusal('user-not-found')
-  if (card.state !== 'ok') return refusal('denied')
+  if (card.state !== 'ok') return card.state === 'susp' ? accountSuspended : refusal('denied')
   const { uid, serial, unproved } = card
   const missing = unproved === undefined ? {} : { unproved }
   return { uid, level: lowerLevel(level, card.level), login, serial, ...missing }

@@ -9,7 +9,7 @@ import type { RequestDeps } from './deadline.ts'
 import { accountOf, beginAccount, holderOf } from './external-ids.ts'
 import type { ExternalId, UserProfile } from './external-ids.ts'
 import { insist } from './insist.ts'
-import { isRefusal, refusal } from './refusal.ts'
+import { accountSuspended, isRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { minted } from './session-deps.ts'
 import { maxTagLength, minTagLength } from './session-options.ts'
@@ -51,13 +51,13 @@ export async function personOf(deps: RequestDeps, proved: ProvedLogin): Promise<
     const answer = await deps.topics.order(uid, order)
     if (answer instanceof Unanswered) return refusal(answer.why)
   }
-  if (proved.isDisabled || card.state !== 'ok') return refusal('denied')
+  if (proved.isDisabled || card.state !== 'ok') return accountSuspended
   return { uid, level: 'auth', login: card.login ?? '', serial: card.serial }
 }
 
 async function userOf(deps: RequestDeps, proved: ProvedLogin): Promise<UserId | Refusal> {
   if ('uid' in proved) return proved.uid
-  if ('link' in proved) return proved.isDisabled ? refusal('denied') : linked(deps, proved)
+  if ('link' in proved) return proved.isDisabled ? accountSuspended : linked(deps, proved)
   for (let attempt = 0; attempt < attempts; attempt++) {
     const known = await holderOf(deps.topics, proved.externalId)
     if (known !== null) {
@@ -69,7 +69,7 @@ async function userOf(deps: RequestDeps, proved: ProvedLogin): Promise<UserId | 
       await new Promise<void>((resolve) => deps.timers.after(pauseMs, resolve))
       continue
     }
-    if (proved.isDisabled) return refusal('denied')
+    if (proved.isDisabled) return accountSuspended
     const uid = minted(() => deps.mint.user(), deps.logger)
     if (uid === null) return refusal('no-id')
     const account = accountOf(uid, proved.externalId, proved.profile, deps.clock.now())

@@ -22,6 +22,11 @@ export function policyRefusal(reason: string, params?: { readonly [key: string]:
   return refusal('policy', { ...params, reason })
 }
 
+/** For who has proved that the account is theirs. */
+export const accountSuspended = refusal('denied', {
+  reason: 'this account is suspended; ask an administrator',
+})
+
 export function isRefusal(value: object): value is Refusal {
   return 'error' in value
 }

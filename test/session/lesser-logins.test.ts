@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { whoClaims, whoSends } from '../../src/session/http-who.ts'
+import { accountSuspended } from '../../src/session/refusal.ts'
 import type { SessionDeps } from '../../src/session/session-deps.ts'
 import { TestClient, TestEdge } from './edge-fixture.ts'
 import { annasWorld, nodeOf, passwordIn } from './login-scene.ts'
@@ -45,7 +46,7 @@ test('another system lets no suspended user in', async () => {
   const admit = () => edge.edge.admit({ uid, isDisabled: false })
   expect(await admit()).toHaveProperty('token')
   edge.topics.cards.set(uid, { ...edge.topics.cards.get(uid)!, state: 'susp' })
-  expect(await admit()).toMatchObject({ error: 'denied' })
+  expect(await admit()).toMatchObject(accountSuspended)
 })
 
 test('who has not proved a required address is nobody for requests by HTTP', async () => {
