@@ -24,7 +24,15 @@ export interface CommandResult {
   readonly params: { readonly [key: string]: Json }
   /** The messages of a `get data`: the members of each as JSON text, because JSON.parse would round numbers. */
   readonly messages: readonly ReadonlyMap<string, string>[]
+  /** These are only the first of the messages, and there are no `params`. */
+  readonly isCut?: true
 }
+
+/**
+ * Characters of the messages in one result, which is held in memory as a whole. A full page of the default `max-message-size`
+ * fits, and so does the largest single message. Above: the result is cut, and no more is read.
+ */
+const maxResultChars = 16 * 1024 * 1024
 
 /**
  * Carries out one command for a user, as if a session of theirs had sent it. `id`: a session id that nobody
@@ -92,10 +100,12 @@ class AnswerTaker implements Subscriber, Principal {
   readonly userAgent = ''
   readonly isBackground = true
   readonly isSlow = false
-  readonly hasEnded = false
+  /** True once a message did not fit. */
+  hasEnded = false
   readonly knowsNotices = false
   readonly isProgram = true
   readonly #messages: ReadonlyMap<string, string>[] = []
+  #chars = 0
   #ctrl: Ctrl | undefined
 
   constructor({ uid, serial, level }: ActingUser, id: string) {
@@ -110,7 +120,11 @@ class AnswerTaker implements Subscriber, Principal {
   }
 
   deliver({ json }: ServerMessage): boolean {
-    const data = json.startsWith('{"data":') ? membersOf(json).get('data') : undefined
+    const isMessage = json.startsWith('{"data":')
+    if (isMessage) this.#chars += json.length
+    this.hasEnded = this.#chars > maxResultChars && this.#messages.length > 0
+    if (this.hasEnded) return false
+    const data = isMessage ? membersOf(json).get('data') : undefined
     if (data !== undefined) this.#messages.push(membersOf(data))
     else this.#ctrl ??= (JSON.parse(json) as { ctrl?: Ctrl }).ctrl
     return true
@@ -120,6 +134,7 @@ class AnswerTaker implements Subscriber, Principal {
   revoked(): void {}
 
   answer(): CommandResult | Problem {
+    if (this.hasEnded) return { code: 208, params: {}, messages: this.#messages, isCut: true }
     const { code, text, params = {} } = this.#ctrl ?? { code: 500, text: '' }
     if (code >= 400) {
       const { error, reason, cure } = params

@@ -12,7 +12,7 @@ import { clientObjectLimits } from '../wire/client-codec.ts'
 import { measure, membersOf } from '../wire/json-text.ts'
 import { actAs, isClosed, publishAs } from './acting.ts'
 import type { ActingUser, CommandResult } from './acting.ts'
-import { cursorAt } from './cursors.ts'
+import { cursorAt, oldestIn } from './cursors.ts'
 import { readerOf, rightsIn, topicFactsOf, topicFor, namedTopic } from './named-topics.ts'
 import { keepToFirst } from './once.ts'
 import { anyJson, JsonText, maybe, operation, topicText, userText } from './operation.ts'
@@ -199,18 +199,11 @@ const list = operation({
     const time = query['since'] === undefined ? undefined : Date.parse(String(query['since']))
     const view = { user, id, topic, last }
     const after = time === undefined ? Number(query['after']) : await cursorAt(api, view, time, 0)
-    const next = Math.min(after + Number(query['limit']), last)
+    const end = Math.min(after + Number(query['limit']), last)
     const nothingNew = { messages: [], next: after, last }
     // A bot asks all the same: `last` is only for those who may read.
-    if (next <= after && app.as === undefined) return nothingNew
-    const data = {
-      since: Math.min(after, last) + 1,
-      before: next + 1,
-      limit: limits.maxHistoryPage,
-    }
-    const asked = { what: ['data'], data, withReactions: true } as const
-    const command = { kind: 'get', query: asked } as const
-    const { messages } = await actAs(api.topics, user, id, topic, command)
+    if (end <= after && app.as === undefined) return nothingNew
+    const { messages, next } = await oldestIn(api, view, Math.min(after, last), end)
     if (next <= after) return nothingNew
     // Millions may be gone in a row: by retention, or by the leap of a restore.
     if (messages.length === 0) {
@@ -249,8 +242,9 @@ const find = operation({
     const [topic, user] = await readerOf(api, { app, params, query })
     const data = { before: Number(query['before']), limit: Number(query['limit']), ...sought }
     const command = { kind: 'get', query: { what: ['data'], data } } as const
-    const { messages, params: end } = await actAs(api.topics, user, id, topic, command)
-    const more = end['before'] === undefined ? '' : `,"before":${Number(end['before'])}`
+    const { messages, params: end, isCut } = await actAs(api.topics, user, id, topic, command)
+    const before = isCut === true ? messages.at(-1)?.get('seq') : end['before']
+    const more = before === undefined ? '' : `,"before":${Number(before)}`
     return new JsonText(`{"messages":${shown(messages)}${more}}`)
   },
 })
@@ -278,14 +272,15 @@ const findAll = operation({
     const user = await api.accounts.acting(app, params['user'])
     const data = { limit: Number(query['limit']), ...sought }
     const command = { kind: 'get', query: { what: ['data'], data } } as const
-    const { messages, params: end } = await actAs(api.topics, user, id, meTopic(user.uid), command)
-    const named = messages.map((members) => {
+    const found = await actAs(api.topics, user, id, meTopic(user.uid), command)
+    const more = found.isCut === true || found.params['more'] === true
+    const named = found.messages.map((members) => {
       const said = JSON.parse(members.get('topic') ?? '""') as string
       const resolved = resolveTopic(said, user.uid)
       const topic = JSON.stringify('name' in resolved ? resolved.name : said)
       return textOf([['topic', topic], ...documented(members)])
     })
-    return new JsonText(`{"messages":[${named.join(',')}],"more":${end['more'] === true}}`)
+    return new JsonText(`{"messages":[${named.join(',')}],"more":${more}}`)
   },
 })
 

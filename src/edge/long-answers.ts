@@ -91,7 +91,7 @@ export class LongAnswers {
     const held = { bytes: 0 }
     try {
       this.#holds(line, held, limits.historyPageBytes)
-      while (!line.isGone && (await this.#step(line, held, steps, isStale)));
+      while (!line.isGone && !to.hasEnded && (await this.#step(line, held, steps, isStale)));
     } finally {
       this.#holds(line, held, 0)
       line.count--

@@ -55,6 +55,17 @@ test('a page of history that is larger than a frame comes whole, at the pace of 
   expect(a.answer(id)).toMatchObject({ code: 208, params: { what: 'data', count: 30 } })
 })
 
+test('no more history is read for a reader that has had enough', async () => {
+  const { world, a } = await scene()
+  for (let i = 0; i < 10; i++) a.publish(team, 'x'.repeat(100_000))
+  await world.settle()
+  const deliver = vi.spyOn(a, 'deliver').mockImplementation(() => !(a.hasEnded = true))
+  a.send(team, get('data'))
+  await world.settle(5_000)
+  expect(deliver.mock.calls.length).toBeGreaterThan(0)
+  expect(deliver.mock.calls.length).toBeLessThan(5) // one page
+})
+
 test('a search looks through a long history in steps, says how far it came, and goes on there', async () => {
   const { world, a } = await scene()
   const last = 2 * limits.searchedMessages + 500
