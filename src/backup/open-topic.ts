@@ -5,6 +5,7 @@ import { tables } from '../chat/tables.ts'
 import { TopicState } from '../chat/topic-state.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
+import { limits } from '../limits.ts'
 import { effectBytes, encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import { entityKey, rowKey } from '../partition/rows.ts'
@@ -21,6 +22,17 @@ export interface TopicTaker {
 
 /** Rows that travel together, bytes. */
 const partBytes = 512 * 1024
+/** What the fact for the list of one member takes in an entry at least, bytes. */
+const listFactBytes = 140
+
+/** All of a topic but its messages comes back in one entry of the log, and that of this one would not fit. */
+export class TopicTooLarge extends BackupUnusable {
+  constructor(topic: TopicName) {
+    super(
+      `${topic} is too large to come back into a running cluster: its members, reactions and the like take more than ${limits.maxEntryBytes / 2 ** 20} MiB. Nothing of it was stored. A restore of the whole backup into a new cluster has no such bound. To read it: flotilla backup show`,
+    )
+  }
+}
 
 export function parsed<T>(name: string, parse: () => T): T {
   const found = ifReadable(parse)
@@ -50,6 +62,8 @@ export class OpenTopic {
   readonly #small: TopicRow[] = []
   #state: TopicState | null = null
   #isWanted = false
+  /** All but the messages, as they come back. */
+  #rows: Uint8Array = new Uint8Array(0)
   #messages: Effect[] = []
   #bytes = 0
   #life = 0
@@ -94,18 +108,26 @@ export class OpenTopic {
       ...attachments.all(),
       ...scheduled.files(),
     ])
-    const entity = entityKey(this.name)
-    const rows = lastWrites([...this.#small, ...state.takeWrites(false)]).map(
-      ({ table, key, value }) => ({ key: rowKey(entity, table, key), value }),
-    )
-    await this.#deps.to.topic(this.name, encodeEffects(rows), this.#life)
+    await this.#deps.to.topic(this.name, this.#rows, this.#life)
   }
 
   async #open(): Promise<TopicState> {
     const state = parsed(this.name, () => new TopicState(this.name, this.#small))
     this.#state = state
     this.#isWanted = state.live && (await this.#deps.isWanted(state))
+    if (this.#isWanted) await this.#attempt(async () => this.#pack(state))
     return state
+  }
+
+  /** Before any message is sent: nothing but a finished restore would remove those again. */
+  #pack(state: TopicState): void {
+    const entity = entityKey(this.name)
+    const rows = lastWrites([...this.#small, ...state.takeWrites(false)]).map(
+      ({ table, key, value }) => ({ key: rowKey(entity, table, key), value }),
+    )
+    this.#rows = encodeEffects(rows)
+    if (this.#rows.length + state.members.count * listFactBytes > limits.maxEntryBytes)
+      throw new TopicTooLarge(this.name)
   }
 
   /** Also an empty part: it says whether the topic may come back. */

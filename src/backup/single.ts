@@ -20,7 +20,7 @@ import { hasItsHash, partsIn } from './file-content.ts'
 import type { BackupManifest, Counts, StoredFile } from './manifest.ts'
 import { deletedUserOf, makeFit } from './needed-accounts.ts'
 import type { AccountStates } from './needed-accounts.ts'
-import { OpenTopic, parsed } from './open-topic.ts'
+import { OpenTopic, parsed, TopicTooLarge } from './open-topic.ts'
 import type { Choice, TopicTaker } from './open-topic.ts'
 import { damageIn } from './repository.ts'
 import type { Repository } from './repository.ts'
@@ -62,6 +62,8 @@ export interface SingleRestored {
   readonly left: readonly TopicName[]
   /** Chats whose other user is deleted. They come back with that account. */
   readonly withDeleted: readonly TopicName[]
+  /** Topics that are not back, because they do not fit into an entry of the log. */
+  readonly tooLarge: readonly TopicName[]
   /** Files that are not back, because they do not have their hash in the backup. */
   readonly wrongFiles: readonly FileId[]
   /** Nor are these, of which a part is damaged or missing, each with the reason. */
@@ -165,6 +167,7 @@ export class SingleRestore {
       if ((await this.#to.madeAt(topic)) === null) ofOthers.push(topic)
     }
     const withDeleted: TopicName[] = []
+    const tooLarge: TopicName[] = []
     const topics = await this.#topics([...gone, ...ofOthers], {
       isWanted: async ({ name, description }) => {
         if (kindOf(name) === 'grp') return description.owner === user
@@ -173,17 +176,19 @@ export class SingleRestore {
         return false
       },
       failed: async (topic, error) => {
+        if (error instanceof TopicTooLarge) return void tooLarge.push(topic)
         // Whoever opens a chat makes it. That must not keep the other topics away.
         if (((await this.#to.madeAt(topic)) ?? 0) <= this.#manifest.at) throw error
         anew.push(topic)
       },
     })
     const groups = await this.#join(user, kept)
-    const there = new Set([...topics, ...anew, ...withDeleted])
+    const there = new Set([...topics, ...anew, ...withDeleted, ...tooLarge])
     const missing = gone.filter((it) => !there.has(it))
     const left = listed.filter((it) => hasLeft.has(it))
     const isSuspended = (await this.#to.stateOf(user)) === 'susp'
-    return this.#result({ topics, ...groups, missing, anew, left, withDeleted, isSuspended })
+    const away = { missing, anew, left, withDeleted, tooLarge }
+    return this.#result({ topics, ...groups, ...away, isSuspended })
   }
 
   /** Returns those that the backup has, and that are wanted. */
@@ -325,6 +330,7 @@ export class SingleRestore {
       missing: [],
       anew: [],
       withDeleted: [],
+      tooLarge: [],
       left: [],
     }
     const left = { wrongFiles: [...this.#wrongFiles], damagedFiles: [...this.#damagedFiles] }

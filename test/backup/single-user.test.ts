@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { AdminAnswer } from '../../src/admin/administration.ts'
 import { rowsIn, topicRowOf } from '../../src/backup/row-facts.ts'
 import { SingleRestore } from '../../src/backup/single.ts'
@@ -10,7 +10,9 @@ import { decodeMessage } from '../../src/chat/message-row.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
+import { userIdFromBytes } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
+import { limits } from '../../src/limits.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
 import { restorationsOf } from '../admin/restorations-of.ts'
@@ -274,4 +276,55 @@ test('what a restore that broke off has written of somebody who is erased since 
   w.ask(team, { kind: 'sweep' })
   const stored = rowsOf(w, team).filter(({ table }) => table === tables.messages)
   expect(stored.map(({ value }) => decodeMessage(value).from)).toEqual([anna])
+})
+
+test('a user comes back into a group whose other members have more than a request takes', async () => {
+  const w = people()
+  w.shadowed = false
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(anna, team, { kind: 'set', desc: { private: { note: 'x'.repeat(100_000) } } })
+  w.run(ben, team, { kind: 'sub' })
+  w.run(ben, team, { kind: 'set', desc: { private: { note: 'mine' } } })
+  const backup = backUp(w)
+  w.ask(ben, { kind: 'close', admin })
+  const ask = vi.spyOn(w, 'ask')
+  expect(await backup.user(ben)).toMatchObject({ joined: [team] })
+  const sent = ask.mock.calls.flatMap(([, it]) => (it.kind === 'restore-member' ? it.rows : []))
+  expect(sent.map(({ key }) => userIdFromBytes(key.subarray(0, 8)))).toEqual([ben, ben])
+  const { members } = new TopicState(team, rowsOf(w, team))
+  expect(members.subscribed(ben)?.own).toMatchObject({ private: { note: 'mine' } })
+})
+
+/** Anna's team and her chat are deleted with her. The rows of the team fit into an entry, but not with the facts for its members. */
+function withLargeTeam(): { w: World; backup: SingleRestore } {
+  const w = people()
+  w.shadowed = false
+  for (const topic of [chat, team]) {
+    w.run(anna, topic, { kind: 'sub', ...(topic === team && { create: 'grp' }) })
+    w.run(anna, topic, pub('old'))
+  }
+  const small = rowsOf(w, team).filter(({ table }) => table < tables.messages)
+  const entity = entityKey(team)
+  const { length } = encodeEffects(
+    small.map(({ table, key, value }) => ({ key: rowKey(entity, table, key), value })),
+  )
+  const value = new Uint8Array(limits.maxEntryBytes - length - 100)
+  w.rows.get(team)!.set('ballast', { table: tables.stop, key: new Uint8Array(0), value })
+  const backup = backUp(w)
+  w.rows.get(team)!.delete('ballast')
+  return { w, backup }
+}
+
+test('a topic that is too large for an entry is refused before any of its messages is stored', async () => {
+  const { w, backup } = withLargeTeam()
+  w.ask(team, { kind: 'close-topic', admin })
+  const said = await backup.topic(team).then(String, String)
+  expect(said).toContain('is too large to come back')
+  expect(messagesIn(w, team)).toBe(0)
+})
+
+test('a user comes back with all other topics if one of their groups is too large', async () => {
+  const { w, backup } = withLargeTeam()
+  w.ask(anna, { kind: 'close', admin })
+  expect(await backup.user(anna)).toMatchObject({ topics: [chat], tooLarge: [team], missing: [] })
 })

@@ -22,7 +22,8 @@ vi.mock('../../src/cli/commands/backup-place.ts', async (original) => ({
 
 const restore = () => restoreCommand.handler({ user: 'anna', id: 'one', json: false } as never)
 const none = { messages: 0, topics: [], joined: [], restricted: [], keptOut: [], missing: [] }
-const nothing = { ...none, anew: [], left: [], withDeleted: [], wrongFiles: [], damagedFiles: [] }
+const away = { anew: [], left: [], withDeleted: [], tooLarge: [] }
+const nothing = { ...none, ...away, wrongFiles: [], damagedFiles: [] }
 const restored = (erasedMeanwhile: string[]) => async () => ({ ...nothing, erasedMeanwhile })
 
 beforeEach(() => {
@@ -44,4 +45,10 @@ test('a restore that is refused for long says that the deletion may be under way
   user = () => Promise.reject(new AdminRefused('queue-full', 'too many changes are under way'))
   await expect(restore()).rejects.toMatchObject({ exit: 'refused' })
   expect(said).toContain('may not have heard of the deletion')
+})
+
+test('a restore fails if a group of the user is too large, and names it', async () => {
+  user = async () => ({ ...nothing, erasedMeanwhile: [], tooLarge: ['grpLarge'] })
+  await expect(restore()).rejects.toMatchObject({ exit: 'failed' })
+  expect(said).toMatch(/too large.*grpLarge/)
 })

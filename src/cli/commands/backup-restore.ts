@@ -287,6 +287,8 @@ async function restoreOne(
   refuseDamagedFiles(damagedFiles, allBut)
   if (erasedMeanwhile.length > 0)
     throw new CommandFailed('failed', 'messages of erased users may be back')
+  if (restored.tooLarge.length > 0)
+    throw new CommandFailed('failed', `${allBut} ${counted(restored.tooLarge.length, 'topic')}`)
 }
 
 function topicNamed(text: string): TopicName {
