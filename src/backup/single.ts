@@ -9,7 +9,7 @@ import type { FileId } from '../ids/file-id.ts'
 import { partitionOf, uniqueNameKey } from '../ids/routing-key.ts'
 import { kindOf, meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
-import { parseUserId } from '../ids/user-id.ts'
+import { parseUserId, userIdBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
@@ -249,8 +249,10 @@ export class SingleRestore {
     const restricted: TopicName[] = []
     const keptOut: TopicName[] = []
     const members = new Map<TopicName, Effect[]>(topics.map((topic) => [topic, []]))
+    const key = Buffer.from(userIdBytes(user))
     for await (const [found, row] of this.#rowsOf(topics)) {
-      if (found.table === tables.member) members.get(nameOf(found))?.push(row)
+      const isOwn = found.table === tables.member && key.equals(found.key.subarray(0, key.length))
+      if (isOwn) members.get(nameOf(found))?.push(row)
     }
     for (const [topic, rows] of members) {
       const back = await this.#to.member(topic, user, encodeEffects(rows))
