@@ -4,7 +4,7 @@ import type { ClientConnection, ConnectionListener } from './connection.ts'
 import type { TurnFlusher } from './turn-flusher.ts'
 
 /** What the queue of a WebSocket obeys, too. */
-export type QueueLimits = Pick<TurnFlusher, 'bounds' | 'high' | 'low' | 'memory' | 'untaken'>
+export type QueueLimits = Pick<TurnFlusher, 'bounds' | 'high' | 'low' | 'largestBytes' | 'memory' | 'untaken'>
 
 /** One message as the client gets it: JSON text without a frame. */
 export const pollEncoding: Encoding = { encode: (json) => Buffer.from(json) }
@@ -30,6 +30,8 @@ export class LongPoll implements ClientConnection {
   readonly #onGone: () => void
   readonly #messages: Buffer[] = []
   #bytes = 0
+  /** As in `SendQueue`. */
+  #excessBytes = 0
   #held: PollDone | null = null
   #isOpen = true
   /** Nothing can be fetched any more. */
@@ -60,10 +62,12 @@ export class LongPoll implements ClientConnection {
 
   /** As in `SendQueue`, the message itself may exceed the bound in bytes. */
   push(bytes: Buffer): boolean {
-    const { bounds, high } = this.#bounds
+    const { bounds, high, largestBytes } = this.#bounds
     const [frames, size] = [this.#messages.length + 1, this.#bytes + bytes.length]
-    const isOver = frames > bounds.frames || this.#bytes >= bounds.bytes
+    if (this.#bytes === 0) this.#excessBytes = 0
+    const isOver = frames > bounds.frames || this.#bytes >= bounds.bytes + this.#excessBytes
     if (!this.#isOpen || isOver) return false
+    this.#excessBytes = Math.max(this.#excessBytes, bytes.length - largestBytes)
     this.#messages.push(bytes)
     this.#count(bytes.length)
     this.#bounds.untaken.wait(this, [bytes])

@@ -56,6 +56,8 @@ export class SendQueue {
   #inSocket = 0
   /** Their size. */
   #bytesInSocket = 0
+  /** By so much a frame was above `largestBytes`, since the queue was last empty. */
+  #excessBytes = 0
   #planned = false
   /** The socket wants no more data until it has drained. */
   #stalled = false
@@ -96,11 +98,13 @@ export class SendQueue {
    */
   push(frame: Buffer): boolean {
     if (this.#closed) return false
-    const { bounds, high } = this.#flusher
+    const { bounds, high, largestBytes } = this.#flusher
     if (this.#frames.length >= high.frames || this.#bytes >= high.bytes) this.#relieve()
     const frames = this.frames + 1
     const waiting = this.bytes
-    if (waiting > 0 && (frames > bounds.frames || waiting >= bounds.bytes)) return false
+    if (waiting === 0) this.#excessBytes = 0
+    else if (frames > bounds.frames || waiting >= bounds.bytes + this.#excessBytes) return false
+    this.#excessBytes = Math.max(this.#excessBytes, frame.length - largestBytes)
     const bytes = waiting + frame.length
     this.#frames.push(frame)
     this.#bytes += frame.length

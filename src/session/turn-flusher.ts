@@ -48,6 +48,8 @@ export interface FlusherOptions {
  */
 export class TurnFlusher {
   readonly low: QueueBounds
+  /** The bounds have room for a frame of this size. A queue that gets a larger one adds the excess to its own. */
+  readonly largestBytes: number
   /** What waits for all clients together. A frame counts for each of them. */
   readonly memory: MemoryShare
   readonly untaken: UntakenFrames
@@ -71,6 +73,7 @@ export class TurnFlusher {
     this.untaken = options.untaken ?? new UntakenFrames(unbounded(), timers, { add() {} })
     this.#high = shareOf(bounds, highShare)
     this.low = shareOf(bounds, lowShare)
+    this.largestBytes = options.largestBytes ?? Infinity
     const needed = this.#high.bytes + (options.largestBytes ?? 0) + this.low.bytes
     this.#bounds = { ...bounds, bytes: Math.max(bounds.bytes, needed) }
     this.#crowded = { ...bounds, bytes: Math.min(bounds.bytes, crowdedBytes) }

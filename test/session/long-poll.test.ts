@@ -12,7 +12,7 @@ function opened() {
   const memory = new MemoryShare(1_000_000, { set() {} })
   let gone = 0
   const untaken = new UntakenFrames(new MemoryShare(1_000_000, { set() {} }), time, { add() {} })
-  const limits = { bounds, high: bounds, low: bounds, memory, untaken }
+  const limits = { bounds, high: bounds, low: bounds, largestBytes: Infinity, memory, untaken }
   const poll = new LongPoll('', limits, time, () => gone++)
   return { time, memory, limits, poll, gone: () => gone }
 }

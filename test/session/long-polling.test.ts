@@ -372,3 +372,16 @@ test('answers have room behind the largest message, also in the smallest queue t
   await eventually(() => client.heard.at(-1).ctrl?.id === 'behind')
   client.close()
 })
+
+test('answers have room behind a message that was stored while larger ones were allowed', async () => {
+  await using edge = await TestEdge.open({ maxMessageBytes: 4_096, queueBytes: 64 * 1024 })
+  const client = await Poller.open(edge.port)
+  await client.login(edge, 'ann')
+  await client.ask('sub', { topic: group(1) })
+  const large = { data: { content: 'x'.repeat(500_000) } }
+  for (const message of [{ info: {} }, large, { ctrl: { id: 'behind' } }])
+    edge.topics.broadcast(group(1), new ServerMessage(JSON.stringify(message)))
+  expect(edge.counts.get('session_queue_overflows_total') ?? 0).toBe(0)
+  await eventually(() => client.heard.at(-1).ctrl?.id === 'behind')
+  client.close()
+})

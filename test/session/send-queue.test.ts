@@ -251,6 +251,21 @@ describe('slow and not', () => {
     expect(eased()).toBe(0)
   })
 
+  test('a frame that is larger than a message may be now brings its own room, while it waits', () => {
+    const pipe = new Pipe(1)
+    const turns = new Turns()
+    const queue = new SendQueue(pipe, new TurnFlusher(turns.timers, bounds, { largestBytes: 100 }))
+    const push = (...sizes: number[]) => sizes.map((size) => queue.push(frame('x'.repeat(size))))
+    expect(push(5_000)).toEqual([true])
+    turns.turn()
+    expect(push(...Array<number>(10).fill(100)).filter(Boolean)).toHaveLength(9)
+    while (queue.bytes > 0) {
+      pipe.drain()
+      turns.turn()
+    }
+    expect(push(...Array<number>(11).fill(100)).filter(Boolean)).toHaveLength(10)
+  })
+
   test('one frame may exceed the bound, and nothing behind it is taken until it has gone', () => {
     const pipe = new Pipe(1)
     const { turns, queue } = queueOn(pipe)
