@@ -4,7 +4,10 @@ import type { ClientConnection, ConnectionListener } from './connection.ts'
 import type { TurnFlusher } from './turn-flusher.ts'
 
 /** What the queue of a WebSocket obeys, too. */
-export type QueueLimits = Pick<TurnFlusher, 'bounds' | 'high' | 'low' | 'largestBytes' | 'memory' | 'untaken'>
+export type QueueLimits = Pick<
+  TurnFlusher,
+  'bounds' | 'high' | 'low' | 'largestBytes' | 'memory' | 'untaken'
+>
 
 /** One message as the client gets it: JSON text without a frame. */
 export const pollEncoding: Encoding = { encode: (json) => Buffer.from(json) }

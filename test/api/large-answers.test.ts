@@ -8,8 +8,7 @@ test('messages that do not fit into one answer come with the next, as history an
   const api = new ApiClient(node.api, await node.newAppKey())
   const { user } = (await api.post('/v1/users', { externalId: 'shop:1' })).body
   const message = { from: user, content: `hay ${'x'.repeat(3_400_000)}` }
-  for (let n = 1; n <= 5; n++)
-    await api.post('/v1/topics/slf/messages', message)
+  for (let n = 1; n <= 5; n++) await api.post('/v1/topics/slf/messages', message)
   const get = async (path: string) => {
     const { messages, ...rest } = (await api.get(path)).body
     return { seqs: messages.map((it: { seq: number }) => it.seq), ...rest }

@@ -228,7 +228,10 @@ const listTexts = [
     'withDeleted',
     'not restored, because the other user is deleted (--user brings them back with the chat, unless they were erased):',
   ],
-  ['tooLarge', 'too large for a running cluster (a restore of the whole backup has no such bound):'],
+  [
+    'tooLarge',
+    'too large for a running cluster (a restore of the whole backup has no such bound):',
+  ],
 ] as const
 
 export function tellRestored(restored: SingleRestored, what: string): void {
