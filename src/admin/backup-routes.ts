@@ -99,20 +99,20 @@ function filePart(to: Backups, { params, query }: BackupRequest): Promise<Buffer
 
 /**
  * A part of a file at `at`. With `hash`, which is that of the whole file, it is the last. It writes no row, so a cluster in use
- * takes it, too.
+ * takes it, too. `inUse` says that this is one.
  */
 async function putFile(
   to: Backups,
   { params, query, body, reply }: BackupRequest,
 ): Promise<unknown> {
   const file = fileOf(params)
-  const { at, hash, type = '' } = query
+  const { at, hash, type = '', inUse } = query
   if (!(await to.files.write(file, Number(at), body)))
     throw new Error('a part of the file is missing')
   if (hash === undefined) return {}
   // Nothing moves here while the whole file goes to its keepers. Those streams have deadlines of their own.
   reply.raw.setTimeout(0)
-  if (await to.files.finish(file, { hash, type })) return {}
+  if (await to.files.finish(file, { hash, type }, inUse === 'true')) return {}
   throw new Error('the file does not have its hash, or too few nodes could take it')
 }
 

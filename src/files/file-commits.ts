@@ -3,6 +3,7 @@ import { Unanswered } from '../edge/topics.ts'
 import type { FileId } from '../ids/file-id.ts'
 import { isSameNodes } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { isFound } from './cluster-store.ts'
 import type { Copies } from './copies.ts'
 import { FileUnavailable, keepWritten } from './file-store.ts'
 import type { FileStore } from './file-store.ts'
@@ -38,11 +39,26 @@ export class FileCommits {
     if (answer !== 'ok' && !Array.isArray(answer)) return 'gone'
     // Owners up to 0.3.33 name none.
     const voters: readonly NodeIndex[] = answer === 'ok' ? store.keepersOf(file) : answer
-    const isKept =
-      isSameNodes(voters, keepers) ||
-      (await store.isKeptBy(file, voters)) ||
-      (await this.#keepAgain(file, facts, voters))
-    return isKept ? 'ok' : new Unanswered('no-owner')
+    return (await this.follow(file, facts, keepers, voters)) ? 'ok' : new Unanswered('no-owner')
+  }
+
+  /** The same for bytes that have come back. It repeats the commit of a file that has one, so it changes no row. False: not sure. */
+  async recommit(file: FileId, keepers: readonly NodeIndex[]): Promise<boolean> {
+    const found = await this.#deps.order(file, { kind: 'file-find' })
+    if (found instanceof Unanswered) return false
+    if (!isFound(found)) return true // it is gone, or its commit is still to come
+    return !((await this.commit(file, found.file, keepers)) instanceof Unanswered)
+  }
+
+  /** A majority of `keepers` has the file. True: so has one of `nodes` now. */
+  async follow(
+    file: FileId,
+    facts: FileFacts,
+    keepers: readonly NodeIndex[],
+    nodes: readonly NodeIndex[],
+  ): Promise<boolean> {
+    if (isSameNodes(nodes, keepers) || (await this.#deps.store.isKeptBy(file, nodes))) return true
+    return this.#keepAgain(file, facts, nodes)
   }
 
   async #keepAgain(file: FileId, facts: FileFacts, nodes: readonly NodeIndex[]): Promise<boolean> {

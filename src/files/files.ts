@@ -101,8 +101,8 @@ export class Files implements ClientFiles {
       deps.s3 === null
         ? new ClusterStore({ ...deps, ...place, links: this.#links })
         : new S3Store({ ...deps, ...place, settings: deps.s3 })
-    this.stored = new StoredFiles(copies, this.#store, deps.space)
     this.commits = new FileCommits({ ...deps, store: this.#store })
+    this.stored = new StoredFiles(copies, this.#store, this.commits, deps.space)
     this.uploads = new Uploads({ ...deps, store: this.#store, commits: this.commits })
     this.downloads = new Downloads({ ...deps, store: this.#store })
     this.#checks = new FileChecks(deps)

@@ -2,6 +2,7 @@ import type { FileFacts } from '../chat/ask.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { Copies } from './copies.ts'
 import type { CopyWriter } from './copy-writer.ts'
+import type { FileCommits } from './file-commits.ts'
 import { keepWritten } from './file-store.ts'
 import type { FileStore } from './file-store.ts'
 
@@ -12,12 +13,19 @@ const maxOpen = 16
 export class StoredFiles {
   readonly #copies: Copies
   readonly #store: FileStore
+  readonly #commits: FileCommits
   readonly #space: { readonly isFull: boolean }
   readonly #open = new Map<FileId, CopyWriter>()
 
-  constructor(copies: Copies, store: FileStore, space: { readonly isFull: boolean }) {
+  constructor(
+    copies: Copies,
+    store: FileStore,
+    commits: FileCommits,
+    space: { readonly isFull: boolean },
+  ) {
     this.#copies = copies
     this.#store = store
+    this.#commits = commits
     this.#space = space
   }
 
@@ -60,13 +68,24 @@ export class StoredFiles {
     return true
   }
 
-  /** Gives the file to the nodes that keep it. False: it is not as `facts` say, or too few have it. */
-  async finish(file: FileId, facts: Pick<FileFacts, 'hash' | 'type'>): Promise<boolean> {
+  /**
+   * Gives the file to the nodes that keep it. False: it is not as `facts` say, or too few have it. The partition may move meanwhile.
+   * In a cluster that `isInUse` its owner says where it is then. During a whole restore it has no owner, and the table must do.
+   */
+  async finish(
+    file: FileId,
+    facts: Pick<FileFacts, 'hash' | 'type'>,
+    isInUse = false,
+  ): Promise<boolean> {
     const writer = this.#open.get(file)
     if (writer === undefined) return false
     this.#open.delete(file)
     try {
-      return await keepWritten(this.#store, file, writer, facts)
+      const whole = { ...facts, size: writer.size, at: 0 }
+      const keepers = this.#store.keepersOf(file)
+      if (!(await keepWritten(this.#store, file, writer, facts, keepers))) return false
+      if (isInUse) return await this.#commits.recommit(file, keepers)
+      return await this.#commits.follow(file, whole, keepers, this.#store.keepersOf(file))
     } finally {
       await writer.abort() // there is nothing to remove once the copy has its place
     }

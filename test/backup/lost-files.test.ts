@@ -17,6 +17,7 @@ import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
 import { openRepository } from '../../src/cli/commands/backup-place.ts'
 import { program } from '../../src/cli/program.ts'
 import { blockBytes } from '../../src/files/copy-format.ts'
+import { FileCommits } from '../../src/files/file-commits.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import { realClock } from '../../src/node/system.ts'
@@ -101,6 +102,16 @@ test('a backup gives back the files that the cluster has lost, and no others', a
   expect(await flotilla('backup', 'restore', place, '--files')).toMatchObject({ files: 1 })
   expect(await Promise.all([kept, lost, deleted].map(download))).toEqual(['kept', 'lost', 404])
   expect(await flotilla('backup', 'restore', place, '--files')).toMatchObject({ files: 0 })
+})
+
+test('a lost file does not count as back until the voters of its partition have it', async () => {
+  const { place, upload, lose, flotilla } = await begin()
+  const url = await upload('lost')
+  await flotilla('backup', 'create', place)
+  lose(url)
+  vi.spyOn(FileCommits.prototype, 'recommit').mockResolvedValue(false)
+
+  await expect(flotilla('backup', 'restore', place, '--files')).rejects.toThrow('too few nodes')
 })
 
 test('a backup mends copies that are there, but damaged before their end or of another file', async () => {

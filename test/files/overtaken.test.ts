@@ -1,6 +1,7 @@
-import { randomBytes } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
+import { parseFileUrl } from '../../src/ids/file-id.ts'
 import { anna, FileWorld } from './file-world.ts'
 
 /**
@@ -67,3 +68,52 @@ test.for([
     expect(await world.holders(url)).toEqual(holders)
   },
 )
+
+/** A restore gives the bytes of a file to node 1. `meanwhile` happens while they are on their way to the keeper. */
+async function giveBack(world: FileWorld, keeper: number, isInUse: boolean, meanwhile = () => {}) {
+  const { files } = world.nodes.get(keeper)!
+  const receive = files.receiveBulk.bind(files)
+  files.receiveBulk = (header, chunks) => {
+    meanwhile()
+    return receive(header, chunks)
+  }
+  world.keepers = [keeper]
+  const { stored } = world.nodes.get(1)!.files
+  await stored.write(lost, 0, lostBytes)
+  return stored.finish(lost, lostFacts, isInUse)
+}
+
+const lostUrl = `/v0/file/s/${'A'.repeat(22)}`
+const lost = parseFileUrl(lostUrl)!
+const lostBytes = randomBytes(9)
+const lostHash = createHash('sha256').update(lostBytes).digest('hex')
+const lostFacts = { size: 9, type: '', hash: lostHash, at: 0 }
+
+test.for([true, false])('a whole restore follows a move, and needs no owner: %s', async (isUp) => {
+  await using world = await FileWorld.of(3)
+  world.isCutOff = true
+  world.nodes.get(3)!.isUp = isUp
+  expect(await giveBack(world, 2, false, () => void (world.keepers = [3]))).toBe(isUp)
+  expect(await world.holders(lostUrl)).toEqual(isUp ? [2, 3] : [2])
+  expect(world.unfinished()).toEqual([])
+})
+
+test.for([true, false])('a lost file goes to the voters, by any table: %s', async (isUp) => {
+  await using world = await FileWorld.of(3)
+  await world.ask(lost, { kind: 'file-begin', uid: anna })
+  await world.ask(lost, { kind: 'file-commit', file: lostFacts })
+  const ask = world.ask.bind(world)
+  world.ask = async (entity, it) => (it.kind === 'file-commit' ? [3] : ask(entity, it))
+  world.nodes.get(3)!.isUp = isUp
+  expect(await giveBack(world, 2, true)).toBe(isUp)
+  expect(await world.holders(lostUrl)).toEqual(isUp ? [2, 3] : [2])
+})
+
+test('bytes that come back commit no manifest, and do not count without an owner', async () => {
+  await using world = await FileWorld.of(2)
+  await world.ask(lost, { kind: 'file-begin', uid: anna })
+  expect(await giveBack(world, 2, true)).toBe(true)
+  expect(await world.ask(lost, { kind: 'file-find' })).toBe('coming')
+  world.isCutOff = true
+  expect(await giveBack(world, 2, true)).toBe(false)
+})

@@ -189,7 +189,7 @@ export class EmptyCluster implements RestoreTarget {
   }
 
   async file(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void> {
-    await sendFile(this.#parts, this.#path, file, parts)
+    await sendFile(this.#parts, this.#path, file, parts, false)
   }
 
   /** People may come in. */
@@ -229,6 +229,7 @@ export async function sendFile(
   path: string,
   file: StoredFile,
   parts: AsyncIterable<Buffer>,
+  isInUse: boolean,
 ): Promise<void> {
   const whole = `${path}/files/${fileText(file.id)}`
   let at = 0
@@ -236,7 +237,11 @@ export async function sendFile(
     await to.call('POST', `${whole}?at=${at}`, part)
     at += part.length
   }
-  const end = new URLSearchParams({ hash: file.hash, type: file.type }).toString()
+  const end = new URLSearchParams({
+    hash: file.hash,
+    type: file.type,
+    inUse: String(isInUse),
+  }).toString()
   const timeoutMs = partTimeoutMs + Math.ceil(file.size * keepByteMs)
   await to.call('POST', `${whole}?at=${at}&${end}`, new Uint8Array(0), timeoutMs)
 }

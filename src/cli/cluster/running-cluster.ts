@@ -95,7 +95,7 @@ export class ClusterInUse implements RunningCluster, FileTaker {
 
   fileBytes(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void> {
     const path = `/v1/restores/${encodeURIComponent(this.#manifest.id)}`
-    return sendFile(this.#parts, path, file, parts)
+    return sendFile(this.#parts, path, file, parts, true)
   }
 
   close(): void {
