@@ -237,9 +237,9 @@ export class Hub implements Topics {
     this.#requests.forget(sid)
   }
 
-  /** The sessions of this node that read the topic now. */
-  attachedTo(topic: TopicName): readonly Attachment[] {
-    return this.#proxies.attachedTo(topic)
+  /** The sessions of this node that are attached to the topic now, and have the rights `needs`. */
+  attachedTo(topic: TopicName, needs = 0): readonly Attachment[] {
+    return this.#proxies.attachedTo(topic, needs)
   }
 
   /** Every topic that sessions of this node read, with their number. */

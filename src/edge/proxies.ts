@@ -154,9 +154,10 @@ export class Proxies {
   }
 
   /** The sessions of this node that read the topic now. */
-  attachedTo(topic: TopicName): readonly Attachment[] {
-    const sessions = this.#proxies.get(topic)?.sessions.values() ?? []
-    return [...sessions].filter(({ live }) => live)
+  attachedTo(topic: TopicName, needs: number): readonly Attachment[] {
+    const proxy = this.#proxies.get(topic)
+    const sessions = [...(proxy?.sessions.values() ?? [])]
+    return sessions.filter(({ live, uid }) => live && proxy?.rights.allows(uid, needs, 0))
   }
 
   all(): Iterable<ProxyTopic> {

@@ -1,3 +1,4 @@
+import { R } from '../chat/access-mode.ts'
 import type { Json } from '../chat/command.ts'
 import type { Hub } from '../edge/hub.ts'
 import { lruCache } from '../edge/lru-cache.ts'
@@ -89,7 +90,7 @@ export class LiveSessions {
   #give(target: PushTarget, content: PushContent): number {
     if ('topic' in target) {
       const frames = new Map<string, ServerMessage>()
-      return this.#hub.attachedTo(target.topic).filter(({ subscriber, asChan }) => {
+      return this.#hub.attachedTo(target.topic, R).filter(({ subscriber, asChan }) => {
         const name = asChan ? `chn${target.topic.slice(3)}` : target.topic
         let frame = frames.get(name)
         if (frame === undefined) frames.set(name, (frame = frameOf(name, content)))

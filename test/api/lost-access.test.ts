@@ -51,3 +51,22 @@ test('the key of a suspended bot opens nothing, until the bot is resumed', async
   await api.post(`/v1/users/${user}/resume`)
   expect((await bot.get('/v1/groups')).body.groups).toMatchObject([{ topic }])
 })
+
+test('a push to a group reaches only those who may read it', async () => {
+  const [cat, dan] = [
+    await RawClient.signUp(node.client, 'cat'),
+    await RawClient.signUp(node.client, 'dan'),
+  ]
+  const topic = await cat.newGroup()
+  await dan.must({ sub: { topic } })
+  const heard: object[] = []
+  dan.onInfo = (info) => heard.push(info)
+  const reached = []
+  for (const mode of ['JWP', 'JRWP']) {
+    await cat.must({ set: { topic, sub: { user: dan.uid, mode } } })
+    await dan.must({ get: { topic, what: 'desc' } })
+    reached.push((await api.post('/v1/push', { topic, payload: mode })).body.sessions)
+  }
+  expect(reached).toEqual([1, 2])
+  await expect.poll(() => heard).toMatchObject([{ payload: 'JRWP' }])
+})
