@@ -44,11 +44,12 @@ const remove = operation({
   params: { user: userText, topic: topicText, id: { type: 'string', maxLength: 64 } },
   answer: { deleted: { type: 'boolean', description: 'false: it was sent or deleted already' } },
   ifGone: { deleted: false },
-  async run(api, { app, params }) {
+  async run(api, { app, by, params }) {
     const { uid } = await api.accounts.lookingAfter(app, params['user'] ?? '')
     const topic = await topicFor(api, uid, params['topic'] ?? '')
-    const id = params['id'] ?? ''
-    return { deleted: (await api.accounts.order(topic, { kind: 'unschedule', uid, id })) === true }
+    const own = { kind: 'unschedule', uid, id: params['id'] ?? '' } as const
+    const order = app.as === undefined ? { ...own, admin: by } : own
+    return { deleted: (await api.accounts.order(topic, order)) === true }
   },
 })
 

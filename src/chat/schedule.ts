@@ -2,6 +2,7 @@ import { sometimes } from '../assert.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { W } from './access-mode.ts'
+import { audited } from './audit.ts'
 import type { Actor, PubCommand } from './command.ts'
 import { editedBy } from './edits.ts'
 import type { EntityResult, Env } from './entity.ts'
@@ -41,7 +42,8 @@ export function answerSchedule(s: TopicState, ask: ScheduleRequest, env: Env): E
         const { id: key, request } = it
         if (it.unsent === undefined) s.rare.sentKeys.add({ key, request }, s.head.seq, env.now)
       }
-      return respond(gone.length > 0)
+      if (gone.length === 0 || ask.admin === undefined) return respond(gone.length > 0)
+      return respond(true, [audited(env, ask.admin, 'delete scheduled', s.name, `as ${ask.uid}`)])
     }
     case 'send-scheduled':
       return sendDue(s, env)

@@ -31,8 +31,13 @@ export type ScheduleRequest =
   | { readonly kind: 'scheduled-before'; readonly idempotencyKey: IdempotencyKey }
   /** → ScheduledMessage[]: those of this user, the next one first */
   | { readonly kind: 'scheduled'; readonly uid: UserId }
-  /** Deletes one, or all of this user. → boolean: there was one */
-  | { readonly kind: 'unschedule'; readonly uid: UserId; readonly id?: string }
+  /** Deletes one, or all of this user. `admin`: who does it for them, for the audit log. → boolean: there was one */
+  | {
+      readonly kind: 'unschedule'
+      readonly uid: UserId
+      readonly id?: string
+      readonly admin?: string
+    }
   /** Sends some whose time has come. → SentScheduled */
   | { readonly kind: 'send-scheduled' }
 

@@ -150,3 +150,20 @@ test.for([
   await write(await make('shop:ann'))
   await expect(repeat()).rejects.toMatchObject({ error: 'user-not-found' })
 })
+
+test('the deletion of a scheduled message stands once in the audit log', async () => {
+  const { world, hub, call, first, ann } = await shop()
+  const { topic } = await call('POST /v1/groups', { owner: ann })
+  const now = world.node(1).clock.now()
+  const message = { from: ann, content: 'later', sendAt: new Date(now + 60_000).toISOString() }
+  const { scheduled } = await first(`POST /v1/topics/${topic}/messages`, message)
+  const removal = await first(`DELETE /v1/users/${ann}/scheduled/${topic}/${scheduled}`)
+  expect(removal).toMatchObject({ deleted: true })
+  await removal.repeat()
+  await pass(world, 1_000)
+  const list = { kind: 'audit-list', skip: 0, limit: 9 } as const
+  const entries = (await whenDone(world, hub.order(auditName(now), list))) as AuditEntry[]
+  expect(entries.filter(({ what }) => what === 'delete scheduled')).toMatchObject([
+    { whom: topic, detail: `as ${ann}` },
+  ])
+})

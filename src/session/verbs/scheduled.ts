@@ -84,7 +84,8 @@ export async function deleteScheduled(
   if (which === '') return malformed('say in extra.scheduled which message, by its id')
   if (!session.deps.topics.isSure(session.sid)) return refusal('no-owner')
   const { topics } = forRequest(session.deps)
-  const answer = await topics.order(topic, { kind: 'unschedule', uid, id: which })
+  const by = uid === session.uid ? {} : { admin: session.uid }
+  const answer = await topics.order(topic, { kind: 'unschedule', uid, id: which, ...by })
   if (answer instanceof Unanswered) return refusal(answer.why)
   if (answer !== true) return refusal('not-found')
   session.reply(id ?? undefined, said ?? undefined, 200, 'ok')
