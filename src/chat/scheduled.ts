@@ -3,6 +3,7 @@ import { userIdBytes, userIdFromBytes } from '../ids/user-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { ErrorCode } from '../errors.ts'
+import type { SessionId } from './command.ts'
 import type { Row } from './entity.ts'
 import type { Write } from './outcome.ts'
 import type { CtrlPart } from './replies.ts'
@@ -26,20 +27,25 @@ const overheadBytes = 300
 /** What the cluster asks of a conversation about scheduled messages. A part of the requests to entities. */
 export type ScheduleRequest =
   /** Keeps a message until its time. → CtrlPart: the answer for its author */
-  | ({ readonly kind: 'schedule'; readonly uid: UserId } & NewScheduled)
+  | ({ readonly kind: 'schedule'; readonly uid: UserId } & NewScheduled & OfSession)
   /** Was that done before? → CtrlPart: the answer for a repetition | null */
   | { readonly kind: 'scheduled-before'; readonly idempotencyKey: IdempotencyKey }
   /** → ScheduledMessage[]: those of this user, the next one first */
   | { readonly kind: 'scheduled'; readonly uid: UserId }
   /** Deletes one, or all of this user. `admin`: who does it for them, for the audit log. → boolean: there was one */
-  | {
+  | ({
       readonly kind: 'unschedule'
       readonly uid: UserId
       readonly id?: string
       readonly admin?: string
-    }
+    } & OfSession)
   /** Sends some whose time has come. → SentScheduled */
   | { readonly kind: 'send-scheduled' }
+
+/** If the owner knows that this login was revoked, it answers with a CtrlPart of 403, as for a command. Owners up to 0.3.34 do not. */
+interface OfSession {
+  readonly sentBy?: { readonly uid: UserId; readonly serial: number; readonly sid: SessionId }
+}
 
 export type ScheduleResponse = CtrlPart | readonly ScheduledMessage[] | SentScheduled
 

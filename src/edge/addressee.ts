@@ -2,7 +2,7 @@ import type { ReplyPart } from '../chat/outcome.ts'
 import { clientTopicName } from '../ids/topic-name.ts'
 import type { Attached, PrincipalTuple } from '../wire/topic-messages.ts'
 import type { Addressee } from './render.ts'
-import type { Subscriber, TopicRequest } from './topics.ts'
+import type { Principal, Subscriber, TopicRequest } from './topics.ts'
 
 /** The topic by the name that the client used. */
 export function addressee(from: Subscriber, request: TopicRequest): Addressee {
@@ -57,6 +57,15 @@ export function payerOf({ uid, isProgram }: Subscriber): string {
 /** Also if root acts on behalf of a user: nobody else may. */
 export function isRoot({ uid, level, principal }: Subscriber): boolean {
   return level === 'root' || principal.uid !== uid
+}
+
+/** What a request to an entity says of its login. */
+export function loginBehind({
+  uid,
+  serial,
+  sid,
+}: Principal): Pick<Principal, 'uid' | 'serial' | 'sid'> {
+  return { uid, serial, sid }
 }
 
 /** Read for each attempt, because the session may have got another serial. */

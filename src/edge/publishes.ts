@@ -8,7 +8,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import type { Clock, Metrics } from '../ports.ts'
-import { addressee, payerOf } from './addressee.ts'
+import { addressee, loginBehind, payerOf } from './addressee.ts'
 import type { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
 import { EndedProducers } from './ended-producers.ts'
@@ -122,7 +122,7 @@ export class Publishes {
   ): Promise<void> {
     const { uid } = from
     const what = { uid, at, head, content, files, idempotencyKey } as NewScheduled & { uid: UserId }
-    const ask = { kind: 'schedule', ...what } as const
+    const ask = { kind: 'schedule', ...what, sentBy: loginBehind(from.principal) } as const
     const answer = await this.#order(request.topic, ask, until, payerOf(from))
     const to = addressee(from, request)
     const now = this.#deps.clock.now()

@@ -272,6 +272,9 @@ export class TopicOwner implements PartitionListener {
   #ask(from: NodeIndex, [, call, entity, ask]: EntityRequestMessage): void {
     const partition = this.#owner(entity, from, call, isGrowing(ask))
     if (partition === null) return
+    const by = 'sentBy' in ask ? ask.sentBy : undefined
+    if (by !== undefined && this.#revocations.refuses(by.uid, by.sid, [null, by.serial]))
+      return void this.#post(from, [topicKinds.entityResponse, call, replies.denied])
     if (ask.kind === 'audit-list') return this.#reads.audit({ from, call, partition }, entity, ask)
     const reader = shareOf(entity, ask)
     const cameAt = this.#clock.monotonic()

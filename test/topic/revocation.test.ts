@@ -107,6 +107,13 @@ describe('a node that cannot hear of it', () => {
     expect(await tries(phone)).toEqual([403, 403, 403])
   })
 
+  test('schedules nothing at an owner that has heard of it', async () => {
+    const message = { producer: '', n: 0, hash: 0, head: null, content: '1', noecho: true }
+    const idempotencyKey = { key: '0123456789abcdef', request: 1 }
+    const later = { ...message, sendAt: world.time.now() + 1_000, idempotencyKey }
+    expect(await phone.ask(room, { kind: 'pub', ...later })).toMatchObject({ code: 403 })
+  })
+
   test('refuses by itself when its lease is over, whatever owners know', async () => {
     world.node(3).hub.isRevoked = () => false
     const id = phone.publish(room, 'within the lease')

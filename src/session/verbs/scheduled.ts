@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import type { PubCommand } from '../../chat/command.ts'
 import { isProducerId } from '../../chat/producers.ts'
+import { loginBehind } from '../../edge/addressee.ts'
 import { maxListBytes, scheduledOf, scheduledText } from '../../edge/scheduled.ts'
 import { ServerMessage } from '../../edge/server-message.ts'
 import { timeText } from '../../edge/times.ts'
@@ -84,9 +85,9 @@ export async function deleteScheduled(
   if (which === '') return malformed('say in extra.scheduled which message, by its id')
   if (!session.deps.topics.isSure(session.sid)) return refusal('no-owner')
   const { topics } = forRequest(session.deps)
-  const by = uid === session.uid ? {} : { admin: session.uid }
+  const by = { sentBy: loginBehind(session), ...(uid !== session.uid && { admin: session.uid }) }
   const answer = await topics.order(topic, { kind: 'unschedule', uid, id: which, ...by })
   if (answer instanceof Unanswered) return refusal(answer.why)
-  if (answer !== true) return refusal('not-found')
+  if (answer !== true) return refusal(answer ? 'denied' : 'not-found')
   session.reply(id ?? undefined, said ?? undefined, 200, 'ok')
 }
