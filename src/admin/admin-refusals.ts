@@ -201,7 +201,7 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     status: 409,
     passing: false,
     says: (what) =>
-      `${what} was made and deleted again during its restore, which took restored messages along. Restore it again`,
+      `${what} has lost restored messages during its restore: somebody has discarded them, or has made and deleted the topic. If you want it back, restore it again`,
   },
   internal: {
     status: 500,
@@ -348,7 +348,7 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
   'old-program': {
     status: 409,
     passing: false,
-    says: (what) => `${what} runs a version that cannot change its secret. Upgrade it first`,
+    says: (what) => `${what} runs a version that cannot do this. Upgrade it first`,
   },
   'bad-request': {
     status: 400,

@@ -120,6 +120,11 @@ const routes: readonly Route[] = [
     (to, it) => to.deleteTopic(it.params['topic'] ?? '', it.by, Number(it.query['created'] ?? 0)),
   ],
   [
+    'DELETE',
+    '/v1/topics/:topic/unfinished',
+    (to, { params, by }) => to.discardRestore(params['topic'] ?? '', by),
+  ],
+  [
     'POST',
     '/v1/topics/:topic/owner',
     (to, { params, body, orderer }) =>
@@ -166,7 +171,8 @@ function find(
   what: 'users' | 'groups',
   { query }: RouteRequest,
 ): Promise<AdminAnswer<unknown>> {
-  return people.find(what, query['text'] ?? '', query['after'] ?? '', query['unfinished'] === 'yes')
+  const unfinished = query['unfinished'] === 'yes' && (query['chats'] !== 'yes' || 'chats too')
+  return people.find(what, query['text'] ?? '', query['after'] ?? '', unfinished)
 }
 
 /** A whole number of a query. What is none counts as `otherwise`. */

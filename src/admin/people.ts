@@ -1,4 +1,10 @@
-import type { AccountFacts, FoundAccount, FoundGroup, TopicFacts } from '../chat/admin-views.ts'
+import type {
+  AccountFacts,
+  FoundAccount,
+  FoundGroup,
+  TopicFacts,
+  WithUnfinished,
+} from '../chat/admin-views.ts'
 import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import { auditName } from '../chat/audit.ts'
 import type { AuditEntry } from '../chat/audit.ts'
@@ -13,7 +19,7 @@ import { scheduledOf } from '../edge/scheduled.ts'
 import type { Inspection } from '../edge/inspection.ts'
 import { Unanswered } from '../edge/topics.ts'
 import type { Topics } from '../edge/topics.ts'
-import { parseTopicName, sysTopic } from '../ids/topic-name.ts'
+import { isChatOf, kindOf, parseTopicName, sysTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -27,7 +33,7 @@ import { refusalOf, refusalOfUnanswered } from './admin-refusals.ts'
 import { randomPassword } from './random-password.ts'
 import { namedUser } from './named-user.ts'
 import { orderFrom } from './order-from.ts'
-import { type FileCommitter, Restorations } from './restorations.ts'
+import { type Discarded, type FileCommitter, Restorations } from './restorations.ts'
 import { Apps } from './apps.ts'
 import { PrivateNotes } from './private-notes.ts'
 import { seenMessage } from './seen-message.ts'
@@ -150,7 +156,7 @@ export class People {
     what: 'users' | 'groups',
     text: string,
     after: string,
-    withUnfinished = false,
+    withUnfinished: WithUnfinished = false,
   ): Promise<AdminAnswer<FoundPage>> {
     const [partition, name = ''] = after.split(' ')
     const place = { partition: Number(partition) || 1, name: parseTopicName(name) ?? '' }
@@ -237,6 +243,13 @@ export class People {
     return this.#toTopic(name, { kind: 'close-topic', admin, created, evenUnreadable: true })
   }
 
+  /** A step towards removing what a restore has written of a topic that is not there. */
+  async discardRestore(name: string, admin: string): Promise<AdminAnswer<Discarded>> {
+    const topic = topicOf(name)
+    if (topic === null || kindOf(topic) === 'fnd') return refusalOf('no-such-topic', name)
+    return this.restorations.discard(topic, admin)
+  }
+
   /** Makes a member the owner of a group, whoever owns it now. */
   async giveTopic(name: string, who: string, by: Orderer): Promise<AdminAnswer<Changed>> {
     const found = await this.#find(who)
@@ -257,13 +270,23 @@ export class People {
     return this.#toTopic(name, { kind: 'erase', seq, more, admin: by })
   }
 
+  /** → true, or the `below` of the next step. In a chat of an erased user that is 0 while rows of messages are left. */
   async deleteTraces(name: string, who: string, below: number, admin: string) {
     const uid = parseUserId(who)
     if (uid === null) return refusalOf('no-such-user', who)
     const found = await this.account(uid)
     if (!found.ok && found.error !== 'no-such-user') return found
     const erased = found.ok && found.value.erased === true
-    return this.#toTopic(name, { kind: 'erase-traces', uid, below, admin, erased })
+    const order = { kind: 'erase-traces', uid, below, admin, erased } as const
+    const topic = topicOf(name)
+    if (!erased || topic === null || !isChatOf(topic, uid)) return this.#toTopic(name, order)
+    // Only once: each time the chat would begin anew to sweep all its numbers.
+    const erasure = below === 0 ? null : await this.#toTopic(name, order)
+    if (erasure?.ok === false) return erasure
+    // No chat of this user can come back, so nobody can finish a restore of it that broke off.
+    const step = await this.restorations.discard(topic, admin)
+    if (!step.ok && step.error !== 'is-there' && step.error !== 'old-program') return step
+    return { ok: true, value: step.ok && !step.value.isDone ? 0 : true } as const
   }
 
   /**

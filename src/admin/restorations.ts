@@ -1,6 +1,6 @@
 import type { AccountFacts } from '../chat/admin-views.ts'
 import type { EntityResponse, FileFacts, LoginRecord } from '../chat/ask.ts'
-import type { MemberBack } from '../chat/bring-back.ts'
+import type { HiddenMessages, MemberBack } from '../chat/bring-back.ts'
 import type { LastEpoch } from '../chat/claim-request.ts'
 import type { UserCard } from '../chat/command.ts'
 import type { Row } from '../chat/entity.ts'
@@ -27,6 +27,13 @@ const holdMs = 24 * 3_600_000
 /** Commits the manifest of a stored file, and sees to it that the right nodes have the bytes (files/file-commits.ts). */
 export interface FileCommitter {
   commit(file: FileId, facts: FileFacts): Promise<EntityResponse | Unanswered>
+}
+
+/** One step of {@link Restorations.discard}. */
+export interface Discarded {
+  readonly messages: number
+  /** False: ask again. */
+  readonly isDone: boolean
 }
 
 /** A name by which a user logs in: here, or at another system. */
@@ -99,6 +106,27 @@ export class Restorations {
     const order = { kind: 'restore-topic', rows, life, claimed: claimed.value, admin: by } as const
     const made = await orderFrom(this.#topics, topic, order)
     return made.ok && made.value !== 'ok' ? refusalOf(whyNot(made.value), topic) : made
+  }
+
+  /**
+   * Removes some of the messages that a restore has written of a topic that is not there. If that restore still runs, it is
+   * refused from then on.
+   */
+  async discard(topic: TopicName, admin: string): Promise<AdminAnswer<Discarded>> {
+    const goesOn = (messages: number) => ({ ok: true, value: { messages, isDone: false } }) as const
+    let answer = await orderFrom(this.#topics, topic, { kind: 'hidden-messages' })
+    if (answer.ok && typeof answer.value === 'object' && answer.value !== null) {
+      const { life, seqs } = answer.value as HiddenMessages
+      if (seqs.length === 0) return { ok: true, value: { messages: 0, isDone: true } }
+      answer = await orderFrom(this.#topics, topic, { kind: 'discard-messages', life, seqs, admin })
+      if (answer.ok && answer.value === 'ok') return goesOn(seqs.length)
+    }
+    if (!answer.ok) return answer
+    if (answer.value === null) return refusalOf('old-program', `the node that leads ${topic}`)
+    if (answer.value === 'live') return refusalOf('is-there', topic)
+    // A deletion is still being swept, or another request has changed the life first.
+    const swept = await orderFrom(this.#topics, topic, { kind: 'sweep' })
+    return swept.ok ? goesOn(0) : swept
   }
 
   /** Into a topic that others have kept. `changed` is for commands of 0.3.6. */

@@ -64,6 +64,12 @@ export interface FoundGroup {
   readonly isUnfinished?: true
 }
 
+/**
+ * Whether a list of groups also has those whose restore is not finished. 'chats too': and other topics of which that holds, for
+ * which it looks at each of them. Owners of 0.3.34 take that for true.
+ */
+export type WithUnfinished = boolean | 'chats too'
+
 /** A topic as administrators see it. */
 export interface TopicFacts {
   readonly topic: TopicName

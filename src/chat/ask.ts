@@ -8,7 +8,7 @@ import type { OwnColumns, ShownColumns } from './columns.ts'
 import type { AuthLevel, Keyed, SessionId, UserCard } from './command.ts'
 import type { AppKey, AppKeyRequest } from './app-keys.ts'
 import type { AuditEntry } from './audit.ts'
-import type { RestoreRequest } from './bring-back.ts'
+import type { HiddenMessages, RestoreRequest } from './bring-back.ts'
 import type { NoticeRequest, NoticeResponse } from './devices.ts'
 import type { PublishKeys } from './evaluate-pub.ts'
 import type { NewAccount } from './fact.ts'
@@ -267,6 +267,7 @@ export type EntityResponse =
   | LoginRecord
   | FoundRow
   | LastEpoch
+  | HiddenMessages
   | readonly TopicName[]
   | readonly number[]
   | readonly Invitation[]

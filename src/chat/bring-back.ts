@@ -1,3 +1,4 @@
+import { unreachable } from '../assert.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { O, fullMode } from './access-mode.ts'
@@ -7,6 +8,7 @@ import type { Fact } from './fact.ts'
 import { leapAfter, leapRows } from './leap.ts'
 import { decodeMember, encodeMember } from './member.ts'
 import { Members } from './members.ts'
+import { messageKey } from './message-row.ts'
 import { nobody } from './moderate.ts'
 import type { OutboxItem, Write } from './outcome.ts'
 import { isOfReactions } from './reactions.ts'
@@ -25,7 +27,13 @@ interface InLife {
   readonly life?: number
 }
 
-/** Requests that bring a part of a backup back. A part of the requests to entities. */
+/** Some of the messages that are stored of a topic that is not there, and its {@link lifeOf} before they were read. */
+export interface HiddenMessages {
+  readonly life: number
+  readonly seqs: readonly number[]
+}
+
+/** Requests that bring a part of a backup back, or give that up. A part of the requests to entities. */
 export type RestoreRequest =
   /**
    * Conversation that is not there: writes messages of a backup, which nobody sees yet. → 'ok' | 'live' (it is
@@ -42,6 +50,13 @@ export type RestoreRequest =
       readonly claimed: readonly string[]
       readonly admin: string
     } & InLife)
+  /**
+   * Conversation that is not there: what has a restore written? → 'live' | 'erasing' | its life, of which the owner makes
+   * {@link HiddenMessages} | null (an owner up to 0.3.34)
+   */
+  | { readonly kind: 'hidden-messages' }
+  /** Conversation that is not there: removes these. → 'ok' | 'live' | 'erasing' | 'made-anew' | null (as above) */
+  | ({ readonly kind: 'discard-messages'; readonly admin: string } & HiddenMessages)
   /** Conversation: takes a member back, as the rows of a backup say. → {@link MemberBack} */
   | { readonly kind: 'restore-member'; readonly uid: UserId; readonly rows: readonly Row[] }
   /** User who was deleted: the account comes back, without login name and topics. → 'ok' | 'live' | 'erased' */
@@ -69,10 +84,57 @@ interface BroughtBack<S> {
 
 /**
  * Of a topic that is not there. It changes if the topic is made and deleted again, which takes the messages along that a
- * restore has written so far. Never 0.
+ * restore has written so far, and if some of those are discarded. Never 0.
  */
-export function lifeOf({ head }: TopicState): number {
+function lifeOf({ head }: TopicState): number {
   return head.deletions + 1
+}
+
+/** The requests to a topic that is not there. */
+export type AbsentOrder = Order<
+  'restore-messages' | 'restore-topic' | 'hidden-messages' | 'discard-messages'
+>
+
+/** Messages are written and discarded behind the scenes, until the topic comes back. */
+export function answerAbsent(s: TopicState, order: AbsentOrder, env: Env): BroughtBack<TopicState> {
+  const answer = (response: string | number, writes: readonly Write[] = []) => ({
+    state: s,
+    writes,
+    result: respond(response),
+  })
+  if (s.live) return answer('live')
+  const life = lifeOf(s)
+  const named = 'life' in order ? order.life : undefined
+  if ((named ?? 0) > 0 && named !== life) return answer('made-anew')
+  if (s.hasHiddenRows) return answer('erasing')
+  switch (order.kind) {
+    case 'restore-messages':
+      return answer(named === undefined ? 'ok' : life, order.rows)
+    case 'restore-topic':
+      return bringBackTopic(s, order, env)
+    case 'hidden-messages':
+      return answer(life)
+    case 'discard-messages':
+      return discardMessages(s, order, env)
+    default:
+      return unreachable(order)
+  }
+}
+
+/**
+ * The life ends in the entry that removes the rows, so no restore that has written one of them goes on. A topic that was never there
+ * does not become a deleted one: its numbers must still leap when it comes back. Files count no message before the topic is back.
+ */
+function discardMessages(
+  state: TopicState,
+  { seqs, admin }: Order<'discard-messages'>,
+  env: Env,
+): BroughtBack<TopicState> {
+  state.head.deletions++
+  state.touchHead()
+  const writes = seqs.map((seq) => ({ table: tables.messages, key: messageKey(seq), value: null }))
+  const note = audited(env, admin, 'discard restore', state.name, `${seqs.length} messages`)
+  return { state, writes, result: respond('ok', [note]) }
 }
 
 /**

@@ -1,5 +1,5 @@
 import { unreachable } from '../assert.ts'
-import { isP2pUser, otherUser, soleUser } from '../ids/topic-name.ts'
+import { isChatOf, isP2pUser, otherUser, soleUser } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { J, P } from './access-mode.ts'
@@ -9,7 +9,8 @@ import type { EntityRequest, MeRow } from './ask.ts'
 import { namedAt } from './attachments.ts'
 import { changedMembers } from './changed-members.ts'
 import { ownColumns, pickColumns } from './columns.ts'
-import { bringBackMember, bringBackTopic, lastWrites, lifeOf } from './bring-back.ts'
+import { answerAbsent, bringBackMember, lastWrites } from './bring-back.ts'
+import type { AbsentOrder } from './bring-back.ts'
 import { isOffered } from './verbs.ts'
 import type { Actor, Command } from './command.ts'
 import { isByAdmin, withAudit } from './audit.ts'
@@ -58,7 +59,7 @@ import type { RowTimes } from './read-marks.ts'
 export class Conversation implements Entity {
   readonly name: TopicName
   #state: TopicState
-  /** Rows of a backup, for the next batch. */
+  /** Rows of a backup, or their removal, for the next batch. */
   #restored: Write[] = []
 
   constructor(name: TopicName, rows: readonly Row[]) {
@@ -152,6 +153,8 @@ export class Conversation implements Entity {
         return this.#tellingFiles(moderate(this.#state, ask, env))
       case 'restore-messages':
       case 'restore-topic':
+      case 'hidden-messages':
+      case 'discard-messages':
         return this.#restore(ask, env)
       case 'restore-member':
         return this.#state.live ? bringBackMember(this.#state, ask, env) : respond(false)
@@ -190,9 +193,8 @@ export class Conversation implements Entity {
   #eraseTraces(ask: EraseTraces, env: Env): EntityResult {
     const s = this.#state
     if (ask.erased !== true) return this.#tellingFiles(moderate(s, ask, env))
-    const isOwn = (s.kind === 'p2p' || s.kind === 'slf') && this.#concerns(ask.uid)
     // A restore that broke off may have written messages. No chat of this user can come back to finish it.
-    if (isOwn && !s.live) s.eraseRows([[1, s.head.seq + 1]])
+    if (isChatOf(this.name, ask.uid) && !s.live) s.eraseRows([[1, s.head.seq + 1]])
     const fact = { kind: 'user-state', uid: ask.uid, state: 'del', erased: true } as const
     return { ...this.fact(fact, env), response: true }
   }
@@ -209,19 +211,8 @@ export class Conversation implements Entity {
     return { response: s.erase() || hasHiddenMembers, events, outbox: t.d.outbox }
   }
 
-  #restore(
-    ask: Extract<EntityRequest, { kind: 'restore-messages' | 'restore-topic' }>,
-    env: Env,
-  ): EntityResult {
-    if (this.#state.live) return respond('live')
-    const life = lifeOf(this.#state)
-    if ((ask.life ?? 0) > 0 && ask.life !== life) return respond('made-anew')
-    if (this.#state.hasHiddenRows) return respond('erasing')
-    if (ask.kind === 'restore-messages') {
-      this.#restored.push(...ask.rows)
-      return respond(ask.life === undefined ? 'ok' : life)
-    }
-    const { state, writes, result } = bringBackTopic(this.#state, ask, env)
+  #restore(ask: AbsentOrder, env: Env): EntityResult {
+    const { state, writes, result } = answerAbsent(this.#state, ask, env)
     this.#state = state
     this.#restored = this.#restored.concat(writes)
     return result

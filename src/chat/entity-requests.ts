@@ -91,6 +91,8 @@ const entityRequests = {
   'give-topic': { of: ['conversation'], repeat: 'again' },
   'restore-messages': { of: ['conversation'], repeat: 'again', grows: true },
   'restore-topic': { of: ['conversation'], repeat: 'once', grows: true },
+  'hidden-messages': { of: ['conversation'], repeat: 'again' },
+  'discard-messages': { of: ['conversation'], repeat: 'again' },
   'restore-member': { of: ['conversation'], repeat: 'again', grows: true },
   'restore-account': { of: ['user'], repeat: 'once', grows: true, undeletes: true },
   schedule: { of: ['conversation'], repeat: 'again', grows: true },

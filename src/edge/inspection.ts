@@ -1,4 +1,4 @@
-import type { FoundAccount, FoundGroup, AdminLists } from '../chat/admin-views.ts'
+import type { FoundAccount, FoundGroup, AdminLists, WithUnfinished } from '../chat/admin-views.ts'
 import { fileIdBytes, fileIdFromBytes } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
@@ -60,14 +60,14 @@ export class Inspection {
   /**
    * At most `most` users, groups or files behind a place, in the order of partitions and ids: so whoever is there all the time is
    * listed once, whatever comes and goes meanwhile. A page may have fewer, or none, and yet not be the last. Undefined: no answer in time,
-   * or an owner does not know this list. `withUnfinished`: also groups whose restore is not finished.
+   * or an owner does not know this list.
    */
   async list<W extends keyof AdminLists>(
     what: W,
     { partition, name }: ListPlace,
     isWanted: (one: AdminLists[W]) => boolean,
     most: number,
-    withUnfinished = false,
+    withUnfinished: WithUnfinished = false,
   ): Promise<ListPage<AdminLists[W]> | undefined> {
     const found: AdminLists[W][] = []
     const end = partition + partitionsPerPage
@@ -99,7 +99,7 @@ export class Inspection {
     partition: GroupId,
     what: keyof AdminLists,
     after: string,
-    withUnfinished = false,
+    withUnfinished: WithUnfinished = false,
   ): Promise<[readonly AdminLists[keyof AdminLists][], string | null] | undefined> {
     const answer = await this.#call(partition, (call) => [
       topicKinds.list,

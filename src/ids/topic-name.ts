@@ -245,3 +245,9 @@ export function nobodyOf(group: TopicName): UserId {
 export function shownOwner(group: TopicName, owner: UserId | ''): UserId | '' {
   return owner === nobodyOf(group) ? '' : owner
 }
+
+/** True for a chat of this user with another, and for their saved messages. */
+export function isChatOf(name: TopicName, user: UserId): boolean {
+  const kind = kindOf(name)
+  return kind === 'p2p' ? isP2pUser(name, user) : kind === 'slf' && soleUser(name) === user
+}

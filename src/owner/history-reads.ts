@@ -1,4 +1,4 @@
-import type { EntityRequest } from '../chat/ask.ts'
+import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import type { AuditQuery } from '../chat/audit.ts'
 import type { Actor } from '../chat/command.ts'
 import type { Shown } from '../chat/oldest-shown.ts'
@@ -12,7 +12,7 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { FairQueue, limits } from '../limits.ts'
-import { listAudit, listEntities, listUploads } from '../partition/listing.ts'
+import { listAudit, listEntities, listStored, listUploads } from '../partition/listing.ts'
 import type { Listing } from '../partition/listing.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { PartitionRows, PastMessage, PastPage } from '../partition/partition-rows.ts'
@@ -195,6 +195,29 @@ export class OwnerReads {
         ),
       refused: (why) => this.#refuse(from, call, partition.id, why),
     })
+  }
+
+  /** Some of the messages that a restore has written of a topic that is not there. */
+  hiddenMessages(read: OpenRead, topic: string): void {
+    const { from, call, partition } = read
+    const answer = (response: EntityResponse): void =>
+      void this.#post(from, [topicKinds.entityResponse, call, response])
+    partition.ask(
+      topic,
+      { kind: 'hidden-messages' },
+      {
+        released: ({ response: life }, _receipts, after) => {
+          if (typeof life !== 'number') return answer(life)
+          this.#read(
+            read,
+            after,
+            (rows) => listStored(rows, topic),
+            (seqs) => answer({ life, seqs }),
+          )
+        },
+        refused: (why) => this.#refuse(from, call, partition.id, why),
+      },
+    )
   }
 
   /** The partition has left this node. */

@@ -276,6 +276,8 @@ export class TopicOwner implements PartitionListener {
     if (by !== undefined && this.#revocations.refuses(by.uid, by.sid, [null, by.serial]))
       return void this.#post(from, [topicKinds.entityResponse, call, replies.denied])
     if (ask.kind === 'audit-list') return this.#reads.audit({ from, call, partition }, entity, ask)
+    if (ask.kind === 'hidden-messages')
+      return this.#reads.hiddenMessages({ from, call, partition }, entity)
     const reader = shareOf(entity, ask)
     const cameAt = this.#clock.monotonic()
     partition.ask(entity, ask, {

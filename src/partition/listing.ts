@@ -1,23 +1,32 @@
 import { unknownSeq, unknownSize } from '../chat/admin-views.ts'
-import type { FoundAccount, FoundGroup, AdminLists, ListedFile } from '../chat/admin-views.ts'
+import type {
+  FoundAccount,
+  FoundGroup,
+  AdminLists,
+  ListedFile,
+  WithUnfinished,
+} from '../chat/admin-views.ts'
 import { auditEntryOf, auditPageKeys } from '../chat/audit.ts'
 import type { AuditEntry, AuditQuery } from '../chat/audit.ts'
 import type { Json } from '../chat/command.ts'
 import type { Row } from '../chat/entity.ts'
+import { maxErased } from '../chat/erasing.ts'
 import { decodeManifest, isFilePublic } from '../chat/file-manifest.ts'
 import { isObject } from '../chat/json-merge.ts'
-import { fromJsonRow, ifReadable } from '../chat/row-bytes.ts'
+import { fromJsonRow, ifReadable, numberFromKey } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
 import { decodeDescription, decodeHead, selfKeys } from '../chat/topic-rows.ts'
 import type { Account } from '../chat/user-record.ts'
 import { fileIdFromBytes } from '../ids/file-id.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
+import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { PartitionRows } from './partition-rows.ts'
 import {
   accountRange,
   behindEntity,
+  conversationRange,
   entityKey,
   entityOf,
   fileRange,
@@ -38,17 +47,18 @@ const rowsOfEach = { users: 1, groups: 2 } as const
 /**
  * Lists the users or the groups of a partition behind `after`, in the order of their keys. It looks at
  * `limit` entities, with one short read for each. Deleted groups are left out, and so are accounts that cannot be parsed.
- * `withUnfinished`: groups whose restore is not finished are not.
+ * `withUnfinished`: topics whose restore is not finished are not.
  */
 export async function listEntities(
   rows: PartitionRows,
   what: 'users' | 'groups',
   after: string,
   limit: number,
-  withUnfinished = false,
+  withUnfinished: WithUnfinished = false,
 ): Promise<Listing> {
   const found: (FoundAccount | FoundGroup)[] = []
-  const range = what === 'users' ? accountRange : groupTopicsRange
+  const topics = withUnfinished === 'chats too' ? conversationRange : groupTopicsRange
+  const range = what === 'users' ? accountRange : topics
   let from: Uint8Array = after === '' ? range.gte : behindEntity(entityKey(after))
   let last = ''
   for (let looked = 0; looked < limit; looked++) {
@@ -58,8 +68,13 @@ export async function listEntities(
     last = topicFromKey(entity)
     const self = next.flatMap(([key, value]) => selfRow(entity, key, value))
     const it = ifReadable(() => (what === 'users' ? accountOf : groupOf)(last, self)) ?? null
-    if (it !== null) found.push(it)
-    else if (withUnfinished && what === 'groups' && (await isUnfinished(rows, entity, self)))
+    if (it !== null) {
+      if (what === 'users' || kindOf(last as TopicName) === 'grp') found.push(it)
+    } else if (
+      withUnfinished !== false &&
+      what === 'groups' &&
+      (await isUnfinished(rows, entity, self))
+    )
       found.push({ ...unknownGroup, topic: last as TopicName, isUnfinished: true })
     from = behindEntity(entity)
   }
@@ -75,7 +90,7 @@ const unknownGroup = {
   channel: false,
 } as const
 
-/** Of a group that is not there. True if it has messages that no sweep will remove: a restore has written them. */
+/** Of a topic that is not there. True if it has messages that no sweep will remove: a restore has written them. */
 async function isUnfinished(
   rows: PartitionRows,
   entity: Uint8Array,
@@ -89,6 +104,16 @@ async function isUnfinished(
   if (await has(tables.self, selfKeys.erasing, behindErasing)) return false
   // Only now: a sweep may end between two reads.
   return has(tables.messages, new Uint8Array(0), behindEntity(entity))
+}
+
+/** Bytes of the messages that are read to find their numbers. Above: the next request finds the others. */
+const maxHiddenBytes = 4 * 1024 * 1024
+
+/** The numbers of the first messages that are stored of a topic, as many as one entry may remove. */
+export async function listStored(rows: PartitionRows, topic: string): Promise<number[]> {
+  const most = { limit: maxErased, maxBytes: maxHiddenBytes }
+  const found = await rows.read(entityKey(topic), tables.messages, tables.messages + 1, most)
+  return found.map(({ key }) => numberFromKey(key))
 }
 
 /** Manifests that one page looks at. Each is one short row, and they are read together. */

@@ -1,4 +1,4 @@
-import type { AdminLists } from '../chat/admin-views.ts'
+import type { AdminLists, WithUnfinished } from '../chat/admin-views.ts'
 import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import type { AuthLevel, Claims, Command, SessionId } from '../chat/command.ts'
 import type { IdempotencyKey } from '../chat/sent-keys.ts'
@@ -318,7 +318,7 @@ export type ListEntities = readonly [
   what: keyof AdminLists,
   after: string,
   limit: number,
-  withUnfinished?: boolean,
+  withUnfinished?: WithUnfinished,
 ]
 /** owner → edge. `last`: ask again behind it; null: there are no more. */
 export type EntityList = readonly [

@@ -4,6 +4,7 @@ import type { AccountFacts, TopicFacts } from '../../src/chat/admin-views.ts'
 import type { EntityRequest, MeRow } from '../../src/chat/ask.ts'
 import type { Command } from '../../src/chat/command.ts'
 import { loginNameOf } from '../../src/chat/name.ts'
+import type { Shown } from '../../src/chat/oldest-shown.ts'
 import { newUserDefaults } from '../../src/chat/rights.ts'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
@@ -131,6 +132,11 @@ class Orders implements Story {
       back,
       remove(`delete ${who}`, ({ people }) => people.deleteUser(uid, false, { admin }), user),
       remove(`delete ${where}`, ({ people }) => people.deleteTopic(topic, admin), back),
+      order(`delete ${where}, restore it ${from} and discard that`, async (by) => {
+        await by.people.deleteTopic(topic, admin)
+        back[1]()
+        for (let left = 6; left > 0; left--) await by.discard(topic)
+      }),
       order(`give it to ${who}`, ({ people }) => {
         this.#restricted.delete(group) // an owner has all rights
         return people.giveTopic(group, uid, { admin })
@@ -297,6 +303,14 @@ class Orders implements Story {
     for (const topic of topics.keys()) {
       const page = await whenDone(this.#world, people.messages(topic, { since: 1 }, admin))
       if (!page.ok) return [page.says]
+      const { spans } = await truthOf<Shown>(this.#world, topic, {
+        kind: 'shown',
+        low: 1,
+        high: 2 ** 52,
+      })
+      const shown = spans.reduce((sum, [low, high]) => sum + high - low, 0)
+      if (page.value.messages.length !== shown)
+        found.push(`messages of ${this.#short(topic)} are missing`)
       for (const { seq, from, content } of page.value.messages) {
         const place = `${seq} of ${this.#short(topic)}`
         if (this.#erased.has(from as UserId)) found.push(`erased message is back: ${place}`)
@@ -333,7 +347,8 @@ class Orders implements Story {
 
 /**
  * Operators delete, erase and restore users and topics, while people write, leave and take the freed names. Commands are broken off
- * and given again. In the end lists, members and names agree, no number has another text, and nothing of an erased user is back.
+ * and given again, and restores are discarded while they run. In the end lists, members and names agree, no number has another text or
+ * lacks its message, and nothing of an erased user is back.
  */
 export const orders: Tell = async ({ world, uids, clients }, dice) => {
   await clients[0]!.ask(group, { kind: 'set', tags: [aliases[0]!] })

@@ -111,6 +111,11 @@ export class Operator {
     for (const topic of unlisted) valueOf(await people.deleteTraces(topic, uid, 2 ** 52, admin))
   }
 
+  /** As `topic delete --unfinished`. */
+  async discard(topic: TopicName): Promise<void> {
+    while (!valueOf(await this.people.discardRestore(topic, admin)).isDone);
+  }
+
   /** → the numbers of the messages. */
   async removeAllOf(topic: TopicName, from: UserId): Promise<number[]> {
     const { messages } = valueOf(await this.people.messages(topic, { since: 1, from }, admin))

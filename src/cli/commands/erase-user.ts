@@ -5,7 +5,7 @@ import type { Changed } from '../../admin/people.ts'
 import type { NodeStatus } from '../../admin/facts.ts'
 import type { AccountFacts } from '../../chat/admin-views.ts'
 import type { FileId } from '../../ids/file-id.ts'
-import { sysTopic } from '../../ids/topic-name.ts'
+import { isChatOf, kindOf, sysTopic } from '../../ids/topic-name.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
@@ -79,7 +79,7 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       ...(left.length > 0 ? [unreadableFilesText(left)] : []),
       ...groups.unfinished.map(unfinishedText),
     ]
-    // Without its backup nobody can finish a restore. So that must not hide what else is left to do.
+    // A restore may be meant to go on. So it must not hide what else is left to do.
     if (unreadable.length + left.length === 0) report({ uid, changed, files, backups }, tally, json)
     if (faults.length > 0) {
       throw new CommandFailed('failed', `${uid} is erased, but ${faults.join('\nAnd ')}`)
@@ -182,18 +182,25 @@ async function tellTopics(
 ): Promise<Record<'unreadable' | 'unfinished', string[]>> {
   const unreadable: string[] = []
   const unfinished: string[] = []
-  const tell = (topic: string): Promise<unknown> =>
-    askPeople(where, (it) =>
-      it.people('DELETE', ['topics', topic, 'traces', uid]).catch((error: unknown) => {
+  const tell = async (topic: string, query = {}): Promise<void> => {
+    const below = await askPeople(where, (it) =>
+      it.people('DELETE', ['topics', topic, 'traces', uid], { query }).catch((error: unknown) => {
         const code = error instanceof AdminRefused ? error.code : undefined
         if (code === 'internal') unreadable.push(topic)
         else if (code !== 'no-such-topic') throw error
       }),
     )
+    if (below === 0) await tell(topic, { below: '0' })
+  }
   const listed = new Set([...topics, ...leftTopics, sysTopic])
   for (const topic of listed) await tell(topic)
   let groups = 0
-  for await (const { topic, open, isUnfinished } of allGroups(where, true)) {
+  // An account that has come back does not list the chat that was under way when its restore broke off.
+  for await (const { topic, open, isUnfinished } of allGroups(where, isListWhole ?? 'chats too')) {
+    if (kindOf(topic) !== 'grp') {
+      if (isChatOf(topic, uid)) await tell(topic)
+      continue
+    }
     if (isUnfinished === true) unfinished.push(topic)
     if (isUnfinished === true || listed.has(topic) || (isListWhole === true && open === false))
       continue
@@ -204,7 +211,7 @@ async function tellTopics(
 }
 
 function unfinishedText(group: string): string {
-  return `a restore of ${group} is not finished, and may have stored messages of theirs that nobody sees. Finish it with the backup that it began with, which removes them: flotilla backup restore PLACE BACKUP --topic ${group}`
+  return `a restore of ${group} is not finished, and may have stored messages of theirs that nobody sees. Finish it with the backup that it began with, which removes them: flotilla backup restore PLACE BACKUP --topic ${group}. Or discard it: flotilla topic delete ${group} --unfinished --yes`
 }
 
 /** Whoever names them, and also those that are still coming. The account is gone by now, so no more begin. Returns how many they were, and which may be left. */

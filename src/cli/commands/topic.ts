@@ -1,10 +1,12 @@
 import { randomInt } from 'node:crypto'
 import type { Argv, CommandModule } from 'yargs'
 import type { Changed, MessagesPage } from '../../admin/people.ts'
+import type { Discarded } from '../../admin/restorations.ts'
 import type { AccountFacts, FoundGroup, TopicFacts } from '../../chat/admin-views.ts'
 import { makeProducerId } from '../../ids/producer-id.ts'
 import { parseTopicName, shownOwner } from '../../ids/topic-name.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
+import type { AdminClient } from '../cluster/admin-client.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -13,6 +15,7 @@ import { print, printJson, printList, printTable, say } from '../output.ts'
 import { askPeople, jsonOption, lastingName, lookAt } from './people-call.ts'
 import { removeTraces, removeWritten } from './remove-written.ts'
 import { day, findAll } from './users.ts'
+import { allGroups } from './written-in.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
 
@@ -53,26 +56,49 @@ const locateCommand: CommandModule<object, Whereabouts & { name: string; json: b
   },
 }
 
-const findCommand: CommandModule<object, PeopleArguments & { text: string }> = {
-  command: 'find [text]',
-  describe: 'list groups and channels whose id or name contains a text',
-  builder: (y) =>
-    y
-      .positional('text', { type: 'string', default: '', describe: 'nothing: all of them' })
-      .options(whereaboutsOptions)
-      .option('json', jsonOption) as never,
-  handler: async ({ text, json, ...where }) => {
-    const found = await findAll<FoundGroup>(where, 'topics', text)
-    const topics = found.map((it) => ({ ...it, owner: shownOwner(it.topic, it.owner) }))
-    if (json) return printJson({ topics })
-    printList(
-      ['topic', 'name', 'owner', 'last number', 'last change'],
-      topics.map((it) => [it.topic, it.name, it.owner, it.seq, day(it.touched)]),
-      text === ''
-        ? 'this cluster has no groups or channels yet'
-        : `no group or channel has "${text}" in id or name. Try a part of it; the chats of a user: flotilla users show NAME`,
+const findCommand: CommandModule<object, PeopleArguments & { text: string; unfinished?: boolean }> =
+  {
+    command: 'find [text]',
+    describe: 'list groups and channels whose id or name contains a text',
+    builder: (y) =>
+      y
+        .positional('text', { type: 'string', default: '', describe: 'nothing: all of them' })
+        .options(whereaboutsOptions)
+        .option('unfinished', {
+          type: 'boolean',
+          describe: 'list groups and chats whose restore is not finished instead',
+        })
+        .option('json', jsonOption) as never,
+    handler: async ({ text, unfinished, json, ...where }) => {
+      if (unfinished === true) return listUnfinished(text, json, where)
+      const found = await findAll<FoundGroup>(where, 'topics', text)
+      const topics = found.map((it) => ({ ...it, owner: shownOwner(it.topic, it.owner) }))
+      if (json) return printJson({ topics })
+      printList(
+        ['topic', 'name', 'owner', 'last number', 'last change'],
+        topics.map((it) => [it.topic, it.name, it.owner, it.seq, day(it.touched)]),
+        text === ''
+          ? 'this cluster has no groups or channels yet'
+          : `no group or channel has "${text}" in id or name. Try a part of it; the chats of a user: flotilla users show NAME`,
+      )
+    },
+  }
+
+async function listUnfinished(text: string, json: boolean, where: Whereabouts): Promise<void> {
+  const topics: { topic: string }[] = []
+  for await (const { topic, isUnfinished } of allGroups(where, 'chats too'))
+    if (isUnfinished === true && topic.toLowerCase().includes(text.toLowerCase()))
+      topics.push({ topic })
+  if (json) return printJson({ topics })
+  printList(
+    ['topic'],
+    topics.map((it) => [it.topic]),
+    'no unfinished restore was found',
+  )
+  if (topics.length > 0)
+    say(
+      'Finish each with flotilla backup restore, or discard it: flotilla topic delete NAME --unfinished --yes',
     )
-  },
 }
 
 type OneTopic = PeopleArguments & { name: string }
@@ -142,18 +168,25 @@ const removeAllCommand: CommandModule<object, OneTopic & { user: string }> = {
   },
 }
 
-const deleteCommand: CommandModule<object, OneTopic & { yes?: boolean }> = {
+const deleteCommand: CommandModule<object, OneTopic & { yes?: boolean; unfinished?: boolean }> = {
   command: 'delete <name>',
   describe: 'delete a topic with all messages, for ever',
   builder: (y) =>
-    oneTopic(y).option('yes', {
-      type: 'boolean',
-      describe: 'do it: nothing brings the topic back',
-    }) as never,
-  handler: async ({ name, yes, json, ...where }) => {
+    oneTopic(y)
+      .option('yes', {
+        type: 'boolean',
+        describe: 'do it: nothing brings the topic back',
+      })
+      .option('unfinished', {
+        type: 'boolean',
+        describe:
+          'only the hidden messages of a restore that was broken off; a topic that is there stays',
+      }) as never,
+  handler: async ({ name, yes, unfinished, json, ...where }) => {
     if (yes !== true) {
       throw new CommandFailed('usage', `this cannot be undone. If you mean ${name}, add --yes`)
     }
+    if (unfinished === true) return discardRestore(name, json, where)
     const seen = await lookAt<TopicFacts>(where, ['topics', name])
     // Two users may begin their chat anew before a repetition comes.
     const query = seen === null ? {} : { created: String(seen.created) }
@@ -168,6 +201,25 @@ const deleteCommand: CommandModule<object, OneTopic & { yes?: boolean }> = {
     if (json) printJson({ deleted: name })
     else say(`${name} is deleted`)
   },
+}
+
+/** Not what `delete` does by itself when it finds no topic: anybody may open a chat, or finish a restore, just before it looks. */
+async function discardRestore(name: string, json: boolean, where: Whereabouts): Promise<void> {
+  const step = (admin: AdminClient): Promise<Discarded> =>
+    admin.people<Discarded>('DELETE', ['topics', name, 'unfinished']).catch((error: unknown) => {
+      if (!(error instanceof AdminRefused && error.code === 'is-there')) throw error
+      const says = `${name} is there, and stays as it is: its restore is finished, or somebody has opened it`
+      throw new AdminRefused(error.code, says)
+    })
+  let discarded = 0
+  for (let isDone = false; !isDone;) {
+    const done = await askPeople(where, step)
+    discarded += done.messages
+    isDone = done.isDone
+  }
+  if (json) printJson({ topic: name, discarded })
+  else if (discarded === 0) say(`${name} has no hidden messages of a restore`)
+  else say(`the unfinished restore of ${name} is discarded, with ${discarded} hidden messages`)
 }
 
 const giveCommand: CommandModule<object, OneTopic & { user: string }> = {

@@ -1,5 +1,10 @@
 import type { FoundPage, MessagesPage } from '../../admin/people.ts'
-import type { AccountFacts, FoundGroup, TopicFacts } from '../../chat/admin-views.ts'
+import type {
+  AccountFacts,
+  FoundGroup,
+  TopicFacts,
+  WithUnfinished,
+} from '../../chat/admin-views.ts'
 import { sysTopic } from '../../ids/topic-name.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
@@ -87,13 +92,16 @@ async function* mayHaveWrittenIn(
   }
 }
 
-/** `withUnfinished`: also those whose restore is not finished. */
 export async function* allGroups(
   where: Whereabouts,
-  withUnfinished = false,
+  withUnfinished: WithUnfinished = false,
 ): AsyncGenerator<FoundGroup> {
+  const also = {
+    ...(withUnfinished !== false && { unfinished: 'yes' }),
+    ...(withUnfinished === 'chats too' && { chats: 'yes' }),
+  }
   for (let after: string | null = ''; after !== null;) {
-    const query: Record<string, string> = withUnfinished ? { after, unfinished: 'yes' } : { after }
+    const query: Record<string, string> = { after, ...also }
     const page: FoundPage = await askPeople(where, (it) => it.people('GET', ['topics'], { query }))
     yield* page.found as readonly FoundGroup[]
     after = page.next
