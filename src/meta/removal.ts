@@ -107,14 +107,15 @@ export function heldBy(view: RemovalView, node: NodeIndex): GroupId[] {
 
 /**
  * Groups that could no longer decide if `node` were gone for good: no live majority of their voters
- * would be left, now or after their next change, or nothing is known about them. Ask before you
+ * would be left, now, before their last change or after their next one, or nothing is known about them. Ask before you
  * remove a node by force, because what such a group holds may be lost. In order.
  */
 export function endangeredBy(view: RemovalView, node: NodeIndex): GroupId[] {
   const scene = sceneOf({ ...view, limits: noLimits })
   return [metaGroup, ...partitions(view)].filter((group) => {
     const led = scene.leaders.get(group)
-    if (led === undefined || maySoonNeed(scene, led, node)) return true
+    if (led === undefined || maySoonNeed(scene, led, node) || mayStillNeed(scene, led, node))
+      return true
     const { voters, outgoing } = led.group.conf
     return [voters, outgoing].some((half) => {
       const left = half.filter((it) => it !== node && isUp(scene, led, it))
@@ -144,6 +145,17 @@ function maySoonNeed(scene: Scene, led: Led, node: NodeIndex): boolean {
   const promoted = conf.learners.filter((it) => it !== node && wanted.includes(it))
   const dead = [...others, ...promoted].filter((it) => !isUp(scene, led, it))
   return !isMajority(fewest - dead.length - 1, fewest)
+}
+
+/**
+ * True if `node` may have left the group by a change that the others can still forget in a restart. They would then ask for
+ * its vote again. Of a node that does not report, nobody knows which groups it has left. It waits only while a leader stores
+ * a change: to wait for every seal would keep it as long as any partitions move.
+ */
+function mayStillNeed({ reports }: Scene, led: Led, node: NodeIndex): boolean {
+  const { group, conf, pending, sealed } = led.group
+  if (sealed || confMembers(conf).has(node)) return false
+  return reports.get(node)?.holds.includes(group) ?? pending
 }
 
 function partitions({ state }: RemovalView): GroupId[] {

@@ -97,6 +97,28 @@ describe('a node that a change of voters may be about to need', () => {
   })
 })
 
+describe('a node that has left a partition, whose voters may forget that', () => {
+  const storing = { led: { 9: { sealed: false, pending: true } } }
+  const unsealed = { led: { 9: { sealed: false } } }
+  const holding = { reports: { 6: { holds: [0, 9] } } }
+  test.each<[string, Change, string | null]>([
+    ['the leader is storing the change', { ...storing, ...holding }, 'endangers'],
+    ['the others may not know of it', { ...unsealed, ...holding }, 'endangers'],
+    ['they know of it', holding, null],
+    ['the change is about another node', storing, null],
+    ['it is dead, and a leader is storing a change', { ...storing, dead: [6] }, 'endangers'],
+    ['it is dead, and partitions move', { ...unsealed, dead: [6] }, null],
+  ])('%s', (_what, change, fault) => {
+    const state = wishing([1, 2, 3])
+    const members = state.members.with(5, { ...state.members[5]!, state: 'draining' })
+    const view = viewOf({ ...state, members }, change)
+    for (const force of [false, true]) {
+      const command = { kind: 'remove-member', index: 6, expect: 'draining', force } as const
+      expect(removalFault(view, command)).toBe(fault)
+    }
+  })
+})
+
 describe('fewer living nodes than replicas', () => {
   const drain = (index: number): Removal => {
     return { kind: 'set-state', index, expect: 'active', state: 'draining' }
