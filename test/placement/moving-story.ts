@@ -1,5 +1,10 @@
 import { groupsWithRows } from '../../src/group/removal.ts'
+import { metaGroup } from '../../src/ids/group-id.ts'
+import { isSameNodes } from '../../src/ids/node-index.ts'
 import type { NodeIndex } from '../../src/ids/node-index.ts'
+import { liveMembers } from '../../src/meta/meta-state.ts'
+import type { MetaState } from '../../src/meta/meta-state.ts'
+import { preferredTable } from '../../src/meta/placement.ts'
 import { partitionsOf } from '../../src/ring/table.ts'
 import { checkNothingIsHeld } from '../topic/chaos-bounds.ts'
 import { check } from '../topic/chaos-check.ts'
@@ -13,6 +18,8 @@ import { MovingWorld } from './moving-world.ts'
 
 /** After the last fault the table must be carried out within this time, ms. */
 const settleMs = 90_000
+/** Faults go on while the operator has errands, but for no more moves than these. */
+const mostMoves = 250
 
 /** One seed: an operator drains nodes and takes it back, at the worst moments, while people talk and nodes fail. */
 export class MovingStory {
@@ -24,7 +31,8 @@ export class MovingStory {
 
   constructor(seed: number, factor: number, hasMishaps: boolean) {
     this.#dice = new Dice(seed + 2 ** 20)
-    this.world = new MovingWorld(factor, new Dice(this.#dice.below(2 ** 30)), hasMishaps ? 1 : 0)
+    const errands = hasMishaps ? 2 + this.#dice.below(4) : 0
+    this.world = new MovingWorld(factor, new Dice(this.#dice.below(2 ** 30)), errands)
     this.run = new ChaosRun(seed, false, this.world)
     this.#mishaps = hasMishaps ? new MovingMishaps(this.run, this.world, this.#dice) : null
   }
@@ -43,19 +51,20 @@ export class MovingStory {
       dice.chance(60),
     )
     const busy = dice.pick([3, 15, 40]) // with little talk, groups become quiescent
-    for (let move = 0; move < moves; move++) {
+    const fickle = this.#mishaps === null ? 8 : dice.pick([0, 2, 8])
+    this.#mishaps?.begin()
+    for (let move = 0; move < (this.#errand === null ? moves : mostMoves); move++) {
       if (world.living.length > 0) {
         if (dice.chance(busy / 10)) schedule(run, dice)
         if (dice.chance(busy)) run.act(dice)
         if (chosen.length > 0 && dice.chance(6)) dice.pick(chosen)(run, dice)
-        if (dice.chance(8)) this.#changeMind(this.#anyNode())
+        if (dice.chance(fickle)) this.#changeMind(this.#anyNode())
         this.#mishaps?.draw()
       }
       await world.time.run(dice.below(200))
     }
     this.#isOver = true
     run.note('the faults end')
-    await this.#mishaps?.end()
     await world.endFaults()
     await this.#settle()
     if (world.complaints.length + run.truth.wrongs.length > 0)
@@ -68,8 +77,12 @@ export class MovingStory {
     return run.truth.wrongs
   }
 
+  get #errand(): string | null {
+    return this.#mishaps?.operator.errand ?? null
+  }
+
   #anyNode(): NodeIndex {
-    return 1 + this.#dice.below(this.world.count)
+    return 1 + this.#dice.below(this.world.nodes.size)
   }
 
   /** Drains the node, or takes that back. */
@@ -77,7 +90,9 @@ export class MovingStory {
     const { world } = this
     const expect = world.state.members[index - 1]?.state
     if (expect !== 'active' && expect !== 'draining') return
-    if (expect === 'active' && this.#mishaps?.needsAll === true) return
+    const operator = this.#mishaps?.operator
+    if (expect === 'active' ? operator?.maySpare(index) === false : operator?.leaver === index)
+      return
     const state = expect === 'active' ? 'draining' : 'active'
     this.run.note(`${index} is to be ${state}`)
     // So words of one life of a replica, or for it, may arrive in the next.
@@ -116,6 +131,7 @@ export class MovingStory {
     const { world, run } = this
     const dice = this.#dice
     run.note(`node ${node.index}: ${text} ${JSON.stringify(fields)}`)
+    if (text === 'members changed' && !this.#isOver) this.#mishaps?.changed(node, fields as never)
     const isRemoval = text.startsWith('the group has moved away')
     const isStep = isRemoval || (/^members changed|snapshot/.test(text) && dice.chance(5))
     if (this.#isOver || !isStep) return
@@ -144,15 +160,23 @@ export class MovingStory {
       await world.time.run(500)
     const why = this.#unsettled()
     if (why !== null) run.truth.wrong(why)
+    await world.endFaults() // and of those that have joined
     await world.time.run(3_000)
   }
 
   /** Null: each node holds what the table says and no more, as a voter, and the preferred owners lead. */
   #unsettled(): string | null {
     const { world } = this
+    if (this.#errand !== null) return `the operator cannot ${this.#errand}`
     if (world.living.length + world.absent.size < world.count) return 'a node does not start'
     if (world.state.members.some(({ state }) => state === 'joining')) return 'a join does not end'
     if (world.living.some(({ log }) => log.lostTail)) return 'a node is not refilled'
+    const table = preferredTable(world.state)
+    if (table !== world.state.table) return 'the table does not follow the members'
+    for (const node of world.living) {
+      const why = unsettledMeta(node, world.state)
+      if (why !== null) return why
+    }
     for (const { id } of world.groups) {
       const wanted = world.holders(id).map(({ index }) => index)
       for (const { index, replicas, host, owner } of world.living) {
@@ -192,4 +216,22 @@ export class MovingStory {
     const marks = { gte: Uint8Array.of(0xff, 0xfc), lt: Uint8Array.of(0xff, 0xff) }
     if ((await store.range(marks)).length > 0) wrong(`node ${index} has marks or gathered rows`)
   }
+}
+
+/** Null: all members and no others are in meta, and enough active ones vote. */
+function unsettledMeta({ index, replicas }: MovingNode, state: MetaState): string | null {
+  const group = replicas.get(metaGroup)!
+  const { voters, outgoing, learners } = group.status().config
+  const members = liveMembers(state)
+  const active = members.filter((it) => it.state === 'active').map((it) => it.index)
+  const known = [...voters, ...outgoing, ...learners].toSorted((a, b) => a - b)
+  const isRight =
+    isSameNodes(
+      known,
+      members.map((it) => it.index),
+    ) &&
+    voters.every((it) => active.includes(it)) &&
+    voters.length >= Math.min(active.length, 3)
+  if (!isRight) return `meta on ${index} has the voters ${voters.join()} of ${known.join()}`
+  return group.isMuted || group.lead === 0 ? `meta on ${index} is muted or has no leader` : null
 }

@@ -1,3 +1,4 @@
+import type { GroupId } from '../../src/ids/group-id.ts'
 import type { NodeIndex } from '../../src/ids/node-index.ts'
 import type { BulkSink } from '../../src/peer/bulk-port.ts'
 import type { Dice } from '../topic/chaos-time.ts'
@@ -8,6 +9,8 @@ import type { MovingWorld } from './moving-world.ts'
 export class MovingStreams {
   readonly #world: MovingWorld
   readonly #dice: Dice
+  /** `end`: Infinity while it is under way. */
+  readonly #streams: { to: NodeIndex; group: GroupId; end: number }[] = []
 
   constructor(world: MovingWorld, dice: Dice) {
     this.#world = world
@@ -16,11 +19,19 @@ export class MovingStreams {
 
   open(from: MovingNode, to: NodeIndex, header: unknown): BulkSink {
     const chunks: Uint8Array[] = []
-    return {
-      write: (chunk) => Promise.resolve(void chunks.push(chunk)),
-      end: () => this.#carry(from, this.#world.node(to), header, chunks),
-      abort: () => {},
+    const end = (): Promise<void> => {
+      const stream = { to, group: (header as [unknown, GroupId])[1], end: Infinity }
+      this.#streams.push(stream)
+      const carried = this.#carry(from, this.#world.node(to), header, chunks)
+      return carried.finally(() => (stream.end = this.#world.time.monotonic()))
     }
+    return { write: (chunk) => Promise.resolve(void chunks.push(chunk)), end, abort: () => {} }
+  }
+
+  /** When the last snapshot of the group for this node has ended. */
+  lastTo(to: NodeIndex, group: GroupId): number {
+    const own = this.#streams.filter((it) => it.to === to && it.group === group)
+    return Math.max(...own.map(({ end }) => end))
   }
 
   async #carry(from: MovingNode, to: MovingNode, header: unknown, sent: Uint8Array[]) {

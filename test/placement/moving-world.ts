@@ -8,7 +8,8 @@ import type { Receiver } from '../../src/partition/receiver.ts'
 import type { Logger } from '../../src/ports.ts'
 import type { Entry } from '../../src/raft/entry.ts'
 import { placed } from '../../src/ring/table.ts'
-import { segmentHeadBytes, segmentName } from '../../src/store/segment.ts'
+import { LogDamaged } from '../../src/store/log.ts'
+import { segmentHeadBytes } from '../../src/store/segment.ts'
 import type { PeerMessage } from '../../src/wire/peer-frames.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { LeakyStore } from '../group/leaky-store.ts'
@@ -20,6 +21,9 @@ import { MovingStreams } from './moving-streams.ts'
 
 /** What nodes rightly log as errors after a lost tail. */
 const ofLostTail = /^(acknowledged records are missing|rows without their log)/
+
+/** A leader that has lost its majority notices that within two election timeouts, ms. */
+const missedMs = 1_200
 
 /** The world of the topics' chaos, in which Raft elects and placement moves. Its groups only note what has committed. */
 export class MovingWorld extends ChaosWorld {
@@ -33,17 +37,21 @@ export class MovingWorld extends ChaosWorld {
   readonly absent = new Set<NodeIndex>()
   /** Nodes whose next start finds the log cut. */
   readonly losing = new Set<NodeIndex>()
+  /** Until when the disk of a node hangs. */
+  readonly hangs = new Map<NodeIndex, number>()
   /** Hears what nodes write to their logs for people. */
   onLine: (node: MovingNode, text: string, fields: object) => void = () => {}
   /** Hears of each counter of groups that rises. */
   onCount: (node: MovingNode, name: string) => void = () => {}
   readonly #dice: Dice
+  #newest = { applied: 0, state: null as MetaState | null }
   /** By group and term. */
   readonly #leaders = new Map<string, NodeIndex>()
 
-  /** `joiners`: nodes beside the founders. */
+  /** `joiners`: nodes that may come later. Then the founders may be fewer than the replicas. */
   constructor(replicationFactor: number, dice: Dice, joiners: number) {
-    super(replicationFactor + 1 + dice.below(2) + joiners, dice)
+    const spare = joiners === 0 ? 1 + dice.below(2) : dice.below(4) - 1
+    super(Math.max(replicationFactor + spare, 1) + joiners, dice)
     this.#dice = dice
     const zones = dice.pick([[''], ['a', 'b'], ['a', 'b', 'c']])
     const members = Array.from({ length: this.count - joiners }, (_, i) => {
@@ -61,10 +69,13 @@ export class MovingWorld extends ChaosWorld {
     return (super.living as MovingNode[]).filter((node) => node.isOpen)
   }
 
-  /** The newest that any living node knows. */
+  /** The newest that any node has known. */
   get state(): MetaState {
-    const metas = this.living.map(({ meta }) => meta).sort((a, b) => b.applied() - a.applied())
-    return metas[0]?.state() ?? this.seed
+    for (const { meta } of this.living) {
+      if (meta.applied() >= this.#newest.applied)
+        this.#newest = { applied: meta.applied(), state: meta.state() }
+    }
+    return this.#newest.state ?? this.seed
   }
 
   node(index: NodeIndex): MovingNode {
@@ -93,11 +104,25 @@ export class MovingWorld extends ChaosWorld {
     const own = new Dice(dice.below(2 ** 30))
     const node = new MovingNode(index, this, rows.reopened(power), left, own)
     this.nodes.set(index, node)
-    const opened = this.losing.delete(index)
-      ? cutTail(left, own).then(() => node.open())
-      : node.open()
-    opened.catch((error: Error) => this.complaints.push(`start of ${index}: ${error.stack}`))
+    const isCut = this.losing.delete(index)
+    const opened = isCut ? cutTail(left, own).then(() => node.open()) : node.open()
+    opened.catch((error: Error) => {
+      // Entries of a segment that is gone may have been written again just where the cut is.
+      const isGap = isCut && error instanceof LogDamaged && error.damage === 'gap'
+      if (isGap) void this.#setAside(node)
+      else this.complaints.push(`start of ${index}: ${error.stack}`)
+    })
     return Promise.resolve(node)
+  }
+
+  /** What `openNodeData` does with a damaged log: of all the data, only its high-water mark stays. */
+  async #setAside(node: MovingNode): Promise<void> {
+    this.onLine(node, 'the data is set aside', {})
+    for (const name of await segmentsOf(node.disk)) node.disk.forget(name)
+    await node.store.rows.deleteRange({ gte: Uint8Array.of(0), lt: Uint8Array.of(0xff, 0xff) })
+    await node.store.rows.sync()
+    this.kill(node.index)
+    await this.boot(node.index)
   }
 
   override kill(index: NodeIndex): void {
@@ -116,14 +141,28 @@ export class MovingWorld extends ChaosWorld {
       if (node.up) this.onLine(node, text, fields)
     }
     const errors = complaining(this.complaints, node.index)
-    // Faults may keep a leader from committing. The end of a story shows if that lasts.
     const error = (fields: object, text: string): void => {
-      const isStuck = text.startsWith('this leader cannot commit')
+      const isStuck = text.startsWith('this leader cannot commit') && this.#isHeldUp(node, fields)
       if (isStuck || (node.log.lostTail && ofLostTail.test(text))) hear(fields, text)
       else errors.error(fields, text)
     }
     const logger: Logger = { ...errors, info: hear, warn: hear, error, child: () => logger }
     return logger
+  }
+
+  /**
+   * A leader rightly says that it cannot commit while it needs a voter that answers and stores nothing: that one is
+   * getting a snapshot, or its disk hangs. If the voter dies of it, the leader needs a moment to miss it.
+   */
+  #isHeldUp(leader: MovingNode, fields: object): boolean {
+    const { group } = fields as { group: number }
+    const led = leader.replicas.get(group)!
+    const { config, progress } = led.status()
+    return [...config.voters, ...config.outgoing].some((index) => {
+      if (progress[index]?.match === led.log.lastIndex()) return false
+      const isRecent = (at = -Infinity) => this.time.monotonic() < at + missedMs
+      return isRecent(this.hangs.get(index)) || isRecent(this.streams.lastTo(index, group))
+    })
   }
 
   /** From now on no other life of any replica may contradict what this one commits or leads (P1, P6). */
@@ -175,15 +214,15 @@ export class MovingWorld extends ChaosWorld {
   }
 }
 
-/**
- * The last segment loses up to 4 KiB of what was written to it. Not if the first is gone: its entries may have been written again
- * just there. Their loss is damage, and the nodes of this world do not put a damaged folder aside.
- */
+/** The last segment loses up to 4 KiB of what was written to it. Now and then it loses more, or all. */
 async function cutTail(disk: FaultyDisk, dice: Dice): Promise<void> {
-  const segments = (await disk.list()).filter((name) => name.endsWith('.seg'))
-  if (!segments.includes(segmentName(1))) return
-  disk.damage(segments.toSorted().at(-1)!, (bytes) => {
-    const end = bytes.findLastIndex((byte) => byte !== 0) - dice.below(4_096)
+  const most = dice.pick([4_096, 4_096, 2 ** 16])
+  disk.damage((await segmentsOf(disk)).at(-1)!, (bytes) => {
+    const end = bytes.findLastIndex((byte) => byte !== 0) - dice.below(most)
     return bytes.subarray(0, Math.max(end, segmentHeadBytes))
   })
+}
+
+async function segmentsOf(disk: FaultyDisk): Promise<string[]> {
+  return (await disk.list()).filter((name) => name.endsWith('.seg')).toSorted()
 }

@@ -290,7 +290,9 @@ export function complaining(complaints: string[], node: NodeIndex): Logger {
     error: (fields, message) => {
       const { error } = fields as { error?: unknown }
       const stack = error instanceof Error ? error.stack : String(error)
-      complaints.push(`node ${node}: ${message} ${stack}`)
+      complaints.push(
+        `node ${node}: ${message} ${error === undefined ? JSON.stringify(fields) : stack}`,
+      )
     },
     child: () => logger,
   }
