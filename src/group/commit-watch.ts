@@ -139,7 +139,7 @@ const doing = { probe: 'answers', replicate: 'answers', snapshot: 'being refille
 
 /** For example `entry 7 waits for node 2 (silent), node 3 (answers)`. */
 function reasonOf({ id, commit, config, progress }: RaftStatus): string {
-  const waited = config.voters.flatMap((voter) => {
+  const waited = [...new Set([...config.voters, ...config.outgoing])].flatMap((voter) => {
     const peer = progress[voter]
     if (voter === id || (peer !== undefined && peer.match > commit)) return []
     const state = peer?.active !== true ? 'silent' : doing[peer.state]

@@ -25,6 +25,23 @@ test('a leader whose followers never get its entry says why, and another one lea
   cluster.stop()
 })
 
+test('the reason names voters that are leaving, as long as their half must agree', async () => {
+  const cluster = await Cluster.start()
+  await cluster.write('first')
+  const { id } = await cluster.elected()
+  const group = cluster.group(id)
+  const steps = group
+    .status()
+    .config.voters.flatMap((it) => (it === id ? [] : [{ kind: 'remove', id: it } as const]))
+  group.proposeConfChange({ transition: 'joint-explicit', steps, context: new Uint8Array(0) })
+  await cluster.time.until(() => group.status().config.outgoing.length > 0, 'both halves vote')
+  cluster.isLost = (from, _to, m) => from === id && m.kind === 'append' && m.entries.length > 0
+  group.propose(Buffer.from('never'), group.term)
+  await cluster.time.until(() => group.stuck !== null, 'the leader notices')
+  expect(group.stuck).toMatch(/waits for node \d \(answers\), node \d \(answers\)$/)
+  cluster.stop()
+})
+
 test('while nobody else could lead, the leader stays and goes on as soon as it can', async () => {
   const cluster = await Cluster.start()
   await cluster.write('first')

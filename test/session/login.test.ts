@@ -143,10 +143,12 @@ describe('login', () => {
     forged[13] = 2
     expect(await codeOf(forged.toString('base64'))).toBe(401)
     edge.topics.change(uid, { state: 'susp' })
-    expect(await client.ask({ login: { scheme: 'token', secret: edge.token(uid) } })).toMatchObject({
-      code: 403,
-      params: { reason: expect.stringContaining('is suspended') },
-    })
+    expect(await client.ask({ login: { scheme: 'token', secret: edge.token(uid) } })).toMatchObject(
+      {
+        code: 403,
+        params: { reason: expect.stringContaining('is suspended') },
+      },
+    )
     edge.topics.change(uid, { state: 'ok' })
     edge.topics.isDown = true
     expect(await codeOf(edge.token(uid))).toBe(503)
