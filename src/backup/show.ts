@@ -5,7 +5,7 @@ import { topicFacts } from '../chat/moderate.ts'
 import { ifReadable, numberFromKey } from '../chat/row-bytes.ts'
 import { seenScheduled } from '../chat/scheduled.ts'
 import type { SeenScheduled } from '../chat/scheduled.ts'
-import { isIn } from '../chat/seq-ranges.ts'
+import { isIn, withoutSpans } from '../chat/seq-ranges.ts'
 import type { Span } from '../chat/seq-ranges.ts'
 import { tables } from '../chat/tables.ts'
 import { TopicState } from '../chat/topic-state.ts'
@@ -73,11 +73,12 @@ export type BackupLine =
     }
 
 async function* linesOf(parts: AsyncIterable<Part>): AsyncGenerator<BackupLine> {
-  /** Undefined: nobody knows which messages of the topic were deleted, so none is shown. */
-  let hidden: readonly Span[] | undefined = []
+  /** The topic that was read last. Null: nobody knows which of its messages were deleted, so none is shown. */
+  let topic: { readonly name: TopicName; readonly shown: readonly Span[] } | null = null
   for await (const { name, rows, areMessages } of parts) {
     if (areMessages) {
-      if (hidden !== undefined) yield* messageLines(name, rows, hidden)
+      // A restore that is not finished may have written messages of a topic that has no other rows.
+      if (topic?.name === name) yield* messageLines(name, rows, topic.shown)
       continue
     }
     const uid = parseUserId(name)
@@ -89,10 +90,16 @@ async function* linesOf(parts: AsyncIterable<Part>): AsyncGenerator<BackupLine> 
     }
     if (kindOf(name) === 'fnd') continue
     const state = ifReadable(() => new TopicState(name, rows))
-    hidden = state?.hiddenFrom('', 1, state.head.seq + 1)
+    topic = state === undefined ? null : { name, shown: shownIn(state) }
     if (state === undefined) yield { kind: 'unreadable', what: 'topic', name }
     else yield* topicLines(name, state)
   }
+}
+
+/** A restore that is not finished may have written messages beyond the last number, too. */
+function shownIn(state: TopicState): Span[] {
+  const end = state.head.seq + 1
+  return withoutSpans([[1, end]], state.hiddenFrom('', 1, end))
 }
 
 function* topicLines(name: TopicName, state: TopicState): Generator<BackupLine> {
@@ -107,11 +114,11 @@ function* topicLines(name: TopicName, state: TopicState): Generator<BackupLine> 
 function* messageLines(
   name: TopicName,
   rows: readonly TopicRow[],
-  hidden: readonly Span[],
+  shown: readonly Span[],
 ): Generator<BackupLine> {
   for (const row of rows) {
     const seq = numberFromKey(row.key)
-    if (isIn(hidden, seq)) continue
+    if (!isIn(shown, seq)) continue
     const line = ifReadable((): BackupLine => {
       const { from, ts, head, content } = decodeMessage(row.value)
       return { kind: 'message', topic: name, seq, from, ts, ...asWritten({ head, content }) }
