@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
+import { messageFacts } from '../chat/message-row.ts'
 import { RowReader, ifReadable } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
-import { decodeHead } from '../chat/topic-rows.ts'
+import { decodeDescription, decodeHead, selfKeys } from '../chat/topic-rows.ts'
 import { numberFromKey } from '../chat/row-bytes.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
@@ -12,10 +13,19 @@ import { isEntityRow, readMailRow } from '../partition/rows.ts'
 import { nameOf, topicRowOf } from './row-facts.ts'
 import type { TopicRow } from './row-facts.ts'
 
+/** The topic that is being read. */
+interface ReadTopic {
+  readonly entity: Uint8Array
+  /** Its last message. */
+  seq: number
+  description?: Uint8Array
+}
+
 /**
  * Checks that the rows of all partitions belong to one moment: whatever one of them has taken from another, that one has sent; what is
  * sent and not taken is still there; the topics in the lists of users exist; no message is beyond the end of its topic.
- * One that is deleted, or has only messages, has no end: a restore may be bringing it back (single.ts).
+ * One that is deleted, or has only messages, has no end: a restore may be bringing it back (single.ts). If somebody makes it
+ * meanwhile, the messages of that restore stay. They are older than the topic, and may lie beyond its end.
  * A row that cannot be parsed proves nothing. Give it the rows of each partition in the order of their keys.
  */
 export class CutCheck {
@@ -26,8 +36,7 @@ export class CutCheck {
   readonly #waiting = new Map<string, Set<number>>()
   readonly #topics = new Set<string>()
   readonly #listed = new Set<string>()
-  /** The topic that is being read, and its last message. */
-  #current: { readonly entity: Uint8Array; seq: number } = { entity: new Uint8Array(0), seq: 0 }
+  #current: ReadTopic = { entity: new Uint8Array(0), seq: 0 }
   readonly #faults: string[] = []
   /** XOR of the hashes of all messages. It does not depend on their order, nor on the number of partitions. */
   readonly #digest = Buffer.alloc(32)
@@ -82,6 +91,8 @@ export class CutCheck {
       const head = ifReadable(() => decodeHead(value))
       this.#current.seq = head?.state === 'live' ? head.seq : Infinity
     }
+    if (table === tables.self && key[0] === selfKeys.description[0])
+      this.#current.description = value
     if (table !== tables.list) return
     if (ifReadable(() => isLeft(value)) === false) this.#listed.add(topicFromKey(key))
   }
@@ -89,7 +100,8 @@ export class CutCheck {
   #message(row: TopicRow): void {
     const { entity, key, value } = row
     const [seq, last] = [numberFromKey(key), this.#current.seq]
-    if (seq > last) this.#faults.push(`${nameOf(row)} ends at ${last} and has message ${seq}`)
+    if (seq > last && !isOlderThan(this.#current, value))
+      this.#faults.push(`${nameOf(row)} ends at ${last} and has message ${seq}`)
     const hash = createHash('sha256').update(entity).update(key).update(value).digest()
     for (const [i, byte] of hash.entries()) this.#digest[i] = (this.#digest[i] ?? 0) ^ byte
   }
@@ -107,6 +119,13 @@ export class CutCheck {
       this.#waiting.set(lane, waiting.add(row.counter))
     }
   }
+}
+
+function isOlderThan({ description }: ReadTopic, message: Uint8Array): boolean {
+  if (description === undefined) return false
+  return (
+    ifReadable(() => messageFacts(message).ts < decodeDescription(description).created) === true
+  )
 }
 
 /** Of a row in the list of a user. */

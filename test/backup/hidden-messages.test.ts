@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { CutCheck } from '../../src/backup/check.ts'
 import { exportBackup } from '../../src/backup/show.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
@@ -33,11 +34,11 @@ async function backedUp(w: World): Promise<Effect[]> {
   return all
 }
 
-async function exported(w: World): Promise<unknown[]> {
+async function exported(w: World): Promise<string[]> {
   const chunk = encodeEffects(await backedUp(w))
   const lines = exportBackup({ partitions: [['it']] } as never, { get: async () => chunk } as never)
-  const texts: unknown[] = []
-  for await (const line of lines) if (line.kind === 'message') texts.push(line.content)
+  const texts: string[] = []
+  for await (const line of lines) if (line.kind === 'message') texts.push(String(line.content))
   return texts.sort()
 }
 
@@ -48,4 +49,12 @@ test('an export has no hidden messages of a restore, whatever becomes of their c
   expect(await exported(w)).toEqual(['in the team', 'new'])
   w.ask(chat, { kind: 'close-topic', admin: 'root' })
   expect(await exported(w)).toEqual(['in the team'])
+})
+
+test('hidden messages beyond the end of a chat that was opened since are no fault of a backup', async () => {
+  const w = brokenOff()
+  openAgain(w)
+  const check = new CutCheck()
+  for (const row of await backedUp(w)) check.take(1, row)
+  expect(check.faults()).toEqual([])
 })
