@@ -24,12 +24,14 @@ export interface TopicTaker {
 const partBytes = 512 * 1024
 /** What the fact for the list of one member takes in an entry at least, bytes. */
 const listFactBytes = 140
+/** The same, of the fact for a file that a message lists. */
+const fileFactBytes = 80
 
 /** All of a topic but its messages comes back in one entry of the log, and that of this one would not fit. */
 export class TopicTooLarge extends BackupUnusable {
   constructor(topic: TopicName) {
     super(
-      `${topic} is too large to come back into a running cluster: its members, reactions and the like take more than ${limits.maxEntryBytes / 2 ** 20} MiB. Nothing of it was stored. A restore of the whole backup into a new cluster has no such bound. To read it: flotilla backup show`,
+      `${topic} is too large to come back into a running cluster: its members, reactions, lists of files and the like take more than ${limits.maxEntryBytes / 2 ** 20} MiB. Nothing of it was stored. A restore of the whole backup into a new cluster has no such bound. To read it: flotilla backup show`,
     )
   }
 }
@@ -119,15 +121,16 @@ export class OpenTopic {
     return state
   }
 
-  /** Before any message is sent: nothing but a finished restore would remove those again. */
+  /** Before any message is sent: no sweep would remove those again. */
   #pack(state: TopicState): void {
     const entity = entityKey(this.name)
     const rows = lastWrites([...this.#small, ...state.takeWrites(false)]).map(
       ({ table, key, value }) => ({ key: rowKey(entity, table, key), value }),
     )
     this.#rows = encodeEffects(rows)
-    if (this.#rows.length + state.members.count * listFactBytes > limits.maxEntryBytes)
-      throw new TopicTooLarge(this.name)
+    const { members, rare } = state
+    const facts = members.count * listFactBytes + rare.attachments.all().length * fileFactBytes
+    if (this.#rows.length + facts > limits.maxEntryBytes) throw new TopicTooLarge(this.name)
   }
 
   /** Also an empty part: it says whether the topic may come back. */

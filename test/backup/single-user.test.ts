@@ -9,6 +9,8 @@ import type { Row } from '../../src/chat/entity.ts'
 import { decodeMessage } from '../../src/chat/message-row.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
+import { fileIdFromBytes } from '../../src/ids/file-id.ts'
+import type { FileId } from '../../src/ids/file-id.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromBytes } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
@@ -296,19 +298,19 @@ test('a user comes back into a group whose other members have more than a reques
 })
 
 /** Anna's team and her chat are deleted with her. The rows of the team fit into an entry, but not with the facts for its members. */
-function withLargeTeam(): { w: World; backup: SingleRestore } {
+function withLargeTeam(room = 100, files: FileId[] = []): { w: World; backup: SingleRestore } {
   const w = people()
   w.shadowed = false
   for (const topic of [chat, team]) {
     w.run(anna, topic, { kind: 'sub', ...(topic === team && { create: 'grp' }) })
-    w.run(anna, topic, pub('old'))
+    w.run(anna, topic, pub('old', { files }))
   }
   const small = rowsOf(w, team).filter(({ table }) => table < tables.messages)
   const entity = entityKey(team)
   const { length } = encodeEffects(
     small.map(({ table, key, value }) => ({ key: rowKey(entity, table, key), value })),
   )
-  const value = new Uint8Array(limits.maxEntryBytes - length - 100)
+  const value = new Uint8Array(limits.maxEntryBytes - length - room)
   w.rows.get(team)!.set('ballast', { table: tables.stop, key: new Uint8Array(0), value })
   const backup = backUp(w)
   w.rows.get(team)!.delete('ballast')
@@ -320,6 +322,14 @@ test('a topic that is too large for an entry is refused before any of its messag
   w.ask(team, { kind: 'close-topic', admin })
   const said = await backup.topic(team).then(String, String)
   expect(said).toContain('is too large to come back')
+  expect(messagesIn(w, team)).toBe(0)
+})
+
+test('so is one that has room for its members, but not for the facts for its files', async () => {
+  const files = [1, 2, 3].map((n) => fileIdFromBytes(new Uint8Array(16).fill(n)))
+  const { w, backup } = withLargeTeam(300, files)
+  w.ask(team, { kind: 'close-topic', admin })
+  expect(await backup.topic(team).then(String, String)).toContain('is too large to come back')
   expect(messagesIn(w, team)).toBe(0)
 })
 
