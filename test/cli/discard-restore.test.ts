@@ -58,6 +58,7 @@ async function flotilla(line: string): Promise<any> {
   return JSON.parse(printed)
 }
 
+const said = (): string => vi.mocked(process.stderr).write.mock.calls.join()
 const discard = (topic: string) => flotilla(`topic delete ${topic} --unfinished --yes`)
 const unfinished = async (): Promise<string[]> =>
   (await flotilla('topic find --unfinished')).topics.map((it: TopicFacts) => it.topic).sort()
@@ -130,6 +131,7 @@ test('hidden messages go, also beyond the last number and while owners change, a
   let orders = 0
   before = () => world.groupOf(team).elect(1 + (++orders % 3))
   expect(await discard(team)).toEqual({ topic: team, discarded: count })
+  expect(said()).toContain(`${maxErased} hidden messages`)
   before = () => {}
   expect([await stored(team), await stored(chat)]).toEqual([0, count])
   expect(await unfinished()).toEqual([chat])
@@ -218,6 +220,7 @@ test('an erasure empties a long chat of the user beyond its last number', async 
   await breakOff(chat, 3 * maxErased + 10)
   await flotilla(`erase ${ben} --yes`)
   expect(await stored(chat)).toBe(0)
+  expect(said()).toContain(`emptying ${chat}`)
 })
 
 test('an erasure finds the chat that was under way when the restore of its user broke off, and no other', async () => {

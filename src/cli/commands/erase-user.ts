@@ -190,7 +190,9 @@ async function tellTopics(
         else if (code !== 'no-such-topic') throw error
       }),
     )
-    if (below === 0) await tell(topic, { below: '0' })
+    if (below !== 0) return
+    line.progress(`emptying ${topic}`)
+    await tell(topic, { below: '0' })
   }
   const listed = new Set([...topics, ...leftTopics, sysTopic])
   for (const topic of listed) await tell(topic)

@@ -11,7 +11,7 @@ import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { harmlessJson } from '../harmless.ts'
-import { print, printJson, printList, printTable, say } from '../output.ts'
+import { print, printJson, printList, printTable, ProgressLine, say } from '../output.ts'
 import { askPeople, jsonOption, lastingName, lookAt } from './people-call.ts'
 import { removeTraces, removeWritten } from './remove-written.ts'
 import { day, findAll } from './users.ts'
@@ -211,12 +211,16 @@ async function discardRestore(name: string, json: boolean, where: Whereabouts): 
       const says = `${name} is there, and stays as it is: its restore is finished, or somebody has opened it`
       throw new AdminRefused(error.code, says)
     })
+  const line = new ProgressLine()
   let discarded = 0
   for (let isDone = false; !isDone;) {
     const done = await askPeople(where, step)
     discarded += done.messages
     isDone = done.isDone
+    if (done.messages > 0) line.progress(`${discarded} hidden messages`)
+    else if (!isDone && discarded === 0) line.progress('removing what its deletion has left')
   }
+  line.end()
   if (json) printJson({ topic: name, discarded })
   else if (discarded === 0) say(`${name} has no hidden messages of a restore`)
   else say(`the unfinished restore of ${name} is discarded, with ${discarded} hidden messages`)
