@@ -19,7 +19,7 @@ import { LargeEvents } from './large-events.ts'
 import { Calls } from './calls.ts'
 import type { OwnerCaller } from './calls.ts'
 import type { AskEntity } from './cards.ts'
-import type { EdgeMessage, Post } from '../wire/topic-messages.ts'
+import type { EdgeMessage, LoginTuple, Post } from '../wire/topic-messages.ts'
 import { expand, topicKinds } from '../wire/topic-messages.ts'
 import { GroupCounts } from './group-counts.ts'
 import type { HeapRoom } from './heap-room.ts'
@@ -223,6 +223,10 @@ export class Hub implements Topics {
 
   isSure(sid: SessionId): boolean {
     return this.#logins.isSure(sid)
+  }
+
+  loginsWithoutLease(): Iterator<LoginTuple> {
+    return this.#logins.withoutLease()
   }
 
   isRevoked(uid: UserId, serial: number, sid: SessionId): boolean {

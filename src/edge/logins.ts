@@ -6,6 +6,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Cancel, Clock, Counter, Metrics, Timers } from '../ports.ts'
+import type { LoginTuple } from '../wire/topic-messages.ts'
 import { Unanswered } from './topics.ts'
 import type { Principal } from './topics.ts'
 
@@ -160,6 +161,16 @@ export class Logins {
     if (lease === undefined || now < lease.until) return true
     if (now - lease.askedAt >= askAgainMs) this.#askMore(lease)
     return false
+  }
+
+  /** The open accounts whose lease is over. It may be read slowly: each is as it is in its turn. */
+  *withoutLease(): Generator<LoginTuple> {
+    for (const lease of this.#leases.values()) {
+      for (const { uid, serial, isClosed } of lease.accounts.values()) {
+        if (this.#clock.monotonic() < lease.until) break
+        if (!isClosed) yield [uid, serial]
+      }
+    }
   }
 
   /** True if this node knows that a login was revoked, also for sessions on other nodes. */

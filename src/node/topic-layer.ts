@@ -1,6 +1,7 @@
 import { Gate } from '../backup/gate.ts'
 import { HeapRoom } from '../edge/heap-room.ts'
 import { Hub } from '../edge/hub.ts'
+import { LoginDetour } from '../edge/login-detour.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { partitionOf } from '../ids/routing-key.ts'
@@ -70,6 +71,7 @@ export class TopicLayer {
   readonly writers = new MainWriters()
   /** Add to it to hear what happens in the partitions that this node owns. */
   readonly overhearers: Overhear[] = []
+  readonly #detour: LoginDetour
   readonly #self: NodeIndex
   readonly #partitions: number
   readonly #spans: PublishSpans | null
@@ -99,6 +101,7 @@ export class TopicLayer {
       }),
     })
     this.hub = new Hub({ ...deps, post, heapRoom: this.heapRoom })
+    this.#detour = new LoginDetour({ ...deps, post, hub: this.hub })
     this.owner = new TopicOwner({
       ...deps,
       post,
@@ -122,6 +125,7 @@ export class TopicLayer {
     ...edgeKinds,
     topicKinds.acceptedRun,
     topicKinds.heap,
+    topicKinds.checkLogins,
   ]
 
   receive(from: NodeIndex, m: TopicMessage): void {
@@ -139,6 +143,7 @@ export class TopicLayer {
     this.#count(from, m)
     if (isForOwner[m[0]] === true) this.owner.receive(from, m as OwnerMessage)
     else if (m[0] === topicKinds.heap) this.heapRoom.heard(from, m)
+    else if (m[0] === topicKinds.checkLogins) this.#detour.check(from, m)
     else this.hub.receive(from, m as EdgeMessage)
   }
 
@@ -181,6 +186,7 @@ export class TopicLayer {
 
   close(): void {
     this.heapRoom.close()
+    this.#detour.close()
     this.hub.close()
   }
 }

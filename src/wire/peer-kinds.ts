@@ -41,6 +41,7 @@ export const peerKinds = {
   announce: 53,
   /** The secrets of the cluster, for a member that lacks the newest (placement/secret-spread.ts). */
   secrets: 54,
+  // 55 is about topics, too.
   /** Asks a node whether it has a copy of a file, or for a part of it (files/copy-links.ts). */
   fileQuestion: 60,
   fileAnswer: 61,

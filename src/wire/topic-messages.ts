@@ -47,6 +47,7 @@ export const topicKinds = {
   publishRun: 45,
   acceptedRun: 46,
   heap: 47,
+  checkLogins: 55,
 } as const
 
 export type ActorTuple = readonly [
@@ -301,6 +302,9 @@ export type Revoked = readonly [
   closed: boolean,
   before?: number,
 ]
+/** edge → any node: ask the owners of these accounts for me. Only a void login gets an answer, as `revoked`. Nodes up to 0.3.34 ignore it. */
+export type CheckLogins = readonly [55, logins: readonly LoginTuple[]]
+export type LoginTuple = readonly [uid: UserId, serial: number]
 /** Sent to every node (edge/pressure.ts). Nodes of version 0.1.0 ignore it; those up to 0.3.3 know no `isHeavy`. */
 export type StrainMessage = readonly [41, isLate: boolean, isWaitedFor: boolean, isHeavy?: boolean]
 /** owner → every node: its heap has been full for so long (edge/heap-room.ts). Nodes up to 0.3.29 ignore it; 0.3.30 knows no `isAtBrim`. */
@@ -360,7 +364,7 @@ export type EdgeMessage =
   | EntityList
   | StrainMessage
 
-export type TopicMessage = OwnerMessage | EdgeMessage | AcceptedRun | HeapMessage
+export type TopicMessage = OwnerMessage | EdgeMessage | AcceptedRun | HeapMessage | CheckLogins
 
 export const ownerKinds: readonly OwnerMessage[0][] = [
   20, 21, 26, 28, 29, 30, 31, 32, 34, 39, 42, 44, 45,

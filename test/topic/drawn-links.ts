@@ -19,6 +19,8 @@ export interface Story {
   readonly entities: readonly string[]
   moves(): readonly Move[]
   wrongs(): Promise<readonly string[]>
+  /** What must hold although two nodes stay without a link. It lets as much time pass as that takes. */
+  wrongsWhileCut?(): Promise<readonly string[]>
 }
 
 export type Tell = (scene: Scene, dice: Dice) => Promise<Story>
@@ -65,16 +67,27 @@ export async function playDrawn(
     for (const group of world.groups) letCommit(group, true)
     for (const group of world.groups) if (group.isOrphan) group.elect(dice.pick(nodes))
     const first = dice.below(links.length)
-    for (const [from, to] of [...links.slice(first), ...links.slice(0, first)]) {
-      late.mend(from, to)
-      late.release(from, to)
+    const cut = story.wrongsWhileCut !== undefined && dice.chance(50) ? links[first] : undefined
+    if (cut !== undefined) {
+      steps.push(`only ${cut.join(' ')} stays cut`)
+      late.cut(...cut)
+      for (const link of links) if (link.some((node) => !cut.includes(node))) open(late, link)
+    }
+    const whileCut = (cut && (await story.wrongsWhileCut?.())) ?? []
+    for (const link of [...links.slice(first), ...links.slice(0, first)]) {
+      open(late, link)
       await pass(world, 0)
     }
     await pass(world, quietMs)
-    const wrongs = await story.wrongs()
+    const wrongs = [...whileCut, ...(await story.wrongs())]
     if (wrongs.length > 0) return [...wrongs, `round ${round}: ${steps.join(', ')}`]
   }
   return []
+}
+
+function open(late: LateLinks, [from, to]: readonly [number, number]): void {
+  late.mend(from, to)
+  late.release(from, to)
 }
 
 /** One node is ahead of the second by as much as the third is behind: 2 s at most (docs/internals/peer.md). */

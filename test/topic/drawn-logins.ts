@@ -89,5 +89,15 @@ export const logins: Tell = async ({ world, uids }, dice) => {
       return isLive && !hub.isSure(sid) ? [`${sid} has no lease`] : []
     })
   }
-  return { entities: [uid, uid, name], moves, wrongs }
+
+  const wrongsWhileCut = async (): Promise<string[]> => {
+    for (const login of waiting.splice(0)) login.begin()
+    await pass(world, 2 * world.leaseMs) // requests end, then the lease, and then another node is asked
+    const asked = world.node(world.groupOf(uid).lead).hub.ask(uid, { kind: 'card' })
+    await pass(world, 0)
+    const { state, serial } = (await asked) as UserCard
+    const voids = all.filter((it) => it.isLive && (state !== 'ok' || it.serial !== serial))
+    return voids.map(({ sid }) => `${sid} lives on while a link is cut`)
+  }
+  return { entities: [uid, uid, name], moves, wrongs, wrongsWhileCut }
 }
