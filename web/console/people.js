@@ -97,29 +97,27 @@ function monthOf(ms) {
   return new Date(ms).toISOString().slice(0, 7)
 }
 
-function userActions({ uid, login, state: is }) {
-  const name = login || uid
-  const path = `users/${uid}`
+function userActions({ uid, login, externalId, level, state: is }) {
   if (is === 'del') return []
+  const name = login || externalId ? `${login || externalId} (${uid})` : uid
+  const path = `users/${uid}`
+  const forGood = level === 'anon' ? ' They are anonymous, and cannot come back.' : ''
+  const suspend = `Suspend ${name}? They are logged out everywhere.${forGood}`
   return [
     is === 'susp'
-      ? act('Resume', 'POST', `${path}/resume`)
-      : act(
-          'Suspend',
-          'POST',
-          `${path}/suspend`,
-          `Suspend ${name}? They are logged out everywhere.`,
-        ),
-    act('Log out', 'POST', `${path}/log-out`),
+      ? act('Resume', 'POST', `${path}/resume`, `Resume ${name}?`)
+      : act('Suspend', 'POST', `${path}/suspend`, suspend),
+    act('Log out', 'POST', `${path}/log-out`, `Log out ${name} everywhere?${forGood}`),
     act('New password', 'POST', `${path}/password`, `Give ${name} a new password?`),
     act('Delete', 'DELETE', path, `Delete ${name} for ever?`),
   ]
 }
 
+/** Each change is asked about first. Rows move when lines appear above them, so a click may hit the button of a neighbour. */
 function act(title, method, path, question) {
   const button = element('button', { type: 'button' }, title)
   button.addEventListener('click', async () => {
-    if (question !== undefined && !confirm(question)) return
+    if (!confirm(question)) return
     button.disabled = true
     outcome.textContent = ''
     try {

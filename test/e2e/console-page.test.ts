@@ -1,0 +1,64 @@
+import { join } from 'node:path'
+import type { Browser, Page, Route } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { hasBrowser, openBrowser } from './browser.ts'
+import { dist, until } from './cluster.ts'
+
+const user = { name: '', state: 'ok', level: 'auth', created: 0 }
+const users = [
+  { ...user, uid: 'usrA', login: 'ann' },
+  { ...user, uid: 'usrB', login: 'ben', name: 'usrA' },
+  { ...user, uid: 'usrC', login: 'cem', state: 'susp' },
+  { ...user, uid: 'usrG', login: '', name: 'Guest', level: 'anon' },
+]
+const answers: Record<string, unknown> = {
+  '/v1/vitals': { nodes: [{ name: 'n1', vitals: null }] },
+  '/v1/ring': { version: 1, partitions: [] },
+  '/v1/status': { cluster: { name: 'test' } },
+  '/v1/users': { found: users, next: null },
+}
+
+describe.runIf(hasBrowser)('the console, with answers in place of a cluster', () => {
+  let browser: Browser
+  let page: Page
+  /** Requests that `answers` does not have. They wait for the test. */
+  let held: Route[]
+  const row = (text: string) => page.locator('#found tr', { hasText: text })
+  const click = (text: string, name: string) => row(text).getByRole('button', { name }).click()
+
+  beforeAll(async () => void (browser = await openBrowser()))
+  afterAll(() => browser.close())
+  afterEach(() => page.close())
+  beforeEach(async () => {
+    held = []
+    page = await browser.newPage()
+    await page.addInitScript(`sessionStorage.setItem('flotilla-admin-token', 'token')`)
+    await page.route('**', (route) => {
+      const { pathname } = new URL(route.request().url())
+      if (!pathname.startsWith('/v1/'))
+        return route.fulfill({ path: join(dist, 'console', pathname) })
+      return pathname in answers ? route.fulfill({ json: answers[pathname] }) : held.push(route)
+    })
+    await page.goto('http://127.0.0.1/index.html')
+    await row('ann').waitFor()
+  })
+
+  test('changes nothing before it has asked, and says whom it is about', async () => {
+    const questions: string[] = []
+    page.on('dialog', (dialog) => {
+      questions.push(dialog.message())
+      void dialog.dismiss()
+    })
+    await click('ann', 'Log out')
+    await click('cem', 'Resume')
+    await click('Guest', 'Log out')
+    await click('Guest', 'Suspend')
+    expect(questions).toEqual([
+      'Log out ann (usrA) everywhere?',
+      'Resume cem (usrC)?',
+      expect.stringMatching(/usrG.*cannot come back/),
+      expect.stringMatching(/usrG.*cannot come back/),
+    ])
+    expect(held).toEqual([])
+  })
+})
