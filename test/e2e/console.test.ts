@@ -58,7 +58,9 @@ test.runIf(hasBrowser)(
       const ben = page.locator('#found tr', { hasText: 'ben' })
       await ben.getByRole('button', { name: 'Suspend' }).click()
       await ben.getByText('suspended').waitFor()
-      expect(await page.evaluate('document.activeElement.textContent')).toBe('Done.')
+      expect(await page.evaluate('document.activeElement.textContent')).toMatch(
+        /^Suspend ben \(usr[\w-]+\): Done\.$/,
+      )
 
       // Another administrator has deleted Cem meanwhile.
       const cem = page.locator('#found tr', { hasText: 'cem' })

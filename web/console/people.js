@@ -5,7 +5,7 @@ import { reportText } from './report-text.js'
 
 const found = document.querySelector('#found')
 const answer = document.querySelector('#answer')
-/** What came of the last change. No answer to a question replaces it: it may be a password. */
+/** What came of the last changes, a line for each. No answer replaces one: it may be a password. */
 const outcome = document.querySelector('#outcome')
 const find = document.querySelector('#find')
 const buttons = [...document.querySelectorAll('[data-view]')]
@@ -51,6 +51,7 @@ const views = {
       // The id comes first: anybody may choose any name.
       act(
         'Delete',
+        it.topic,
         'DELETE',
         `topics/${it.topic}`,
         `Delete ${it.topic} for everybody?\n\n${it.name}`,
@@ -105,36 +106,32 @@ function userActions({ uid, login, externalId, level, state: is }) {
   const suspend = `Suspend ${name}? They are logged out everywhere.${forGood}`
   return [
     is === 'susp'
-      ? act('Resume', 'POST', `${path}/resume`, `Resume ${name}?`)
-      : act('Suspend', 'POST', `${path}/suspend`, suspend),
-    act('Log out', 'POST', `${path}/log-out`, `Log out ${name} everywhere?${forGood}`),
-    act('New password', 'POST', `${path}/password`, `Give ${name} a new password?`),
-    act('Delete', 'DELETE', path, `Delete ${name} for ever?`),
+      ? act('Resume', name, 'POST', `${path}/resume`, `Resume ${name}?`)
+      : act('Suspend', name, 'POST', `${path}/suspend`, suspend),
+    act('Log out', name, 'POST', `${path}/log-out`, `Log out ${name} everywhere?${forGood}`),
+    act('New password', name, 'POST', `${path}/password`, `Give ${name} a new password?`),
+    act('Delete', name, 'DELETE', path, `Delete ${name} for ever?`),
   ]
 }
 
 /** Each change is asked about first. Rows move when lines appear above them, so a click may hit the button of a neighbour. */
-function act(title, method, path, question) {
+function act(title, whom, method, path, question) {
   const button = element('button', { type: 'button' }, title)
   button.addEventListener('click', async () => {
     if (!confirm(question)) return
     button.disabled = true
     outcome.textContent = ''
-    try {
-      const done = await api(path, { method })
-      const isSecret = done.password !== undefined
-      outcome.textContent = isSecret
-        ? `The new password of ${done.login}, shown only now: ${done.password}`
-        : done.changed === false
-          ? 'It was so already.'
-          : 'Done.'
-    } catch (error) {
-      outcome.textContent = error.message
-    }
+    const says = await api(path, { method }).then(doneText, (error) => error.message)
+    outcome.append(element('div', {}, `${title} ${whom}: ${says}`))
     outcome.focus() // that brings it into view, and the button is about to go
     await show() // also after a refusal: another administrator may have been quicker
   })
   return button
+}
+
+function doneText({ login, password, changed }) {
+  if (password !== undefined) return `The password of ${login}, shown only now: ${password}`
+  return changed === false ? 'It was so already.' : 'Done.'
 }
 
 /** How often something was asked for. An answer that comes behind a later question is not shown. */
