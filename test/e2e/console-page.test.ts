@@ -74,4 +74,9 @@ describe.runIf(hasBrowser)('the console, with answers in place of a cluster', ()
     expect(said).toContain('p4ss')
     expect(said).toContain('Suspend ben (usrB): Done.')
   })
+
+  test('shows the id of each user, which a name may imitate', async () => {
+    const first = await page.locator('#found td:first-child').allInnerTexts()
+    expect(first).toEqual(['usrA', 'usrB', 'usrC', 'usrG'])
+  })
 })

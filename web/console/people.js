@@ -32,13 +32,14 @@ const views = {
   async users() {
     const page = await search('users')
     const body = page.found.map((it) => [
-      clipped(it.login || it.externalId || it.uid),
+      it.uid, // reports and the audit log name users by it, and anybody may take another's as a name
+      clipped(it.login || it.externalId || ''),
       clipped(it.name),
       state(it),
       date(it.created),
       element('span', {}, ...userActions(it)),
     ])
-    return { heads: ['Login', 'Name', 'State', 'Since', ''], body, remark: more(page) }
+    return { heads: ['Id', 'Login', 'Name', 'State', 'Since', ''], body, remark: more(page) }
   },
   async topics() {
     const page = await search('topics')
