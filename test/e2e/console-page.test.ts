@@ -79,4 +79,13 @@ describe.runIf(hasBrowser)('the console, with answers in place of a cluster', ()
     const first = await page.locator('#found td:first-child').allInnerTexts()
     expect(first).toEqual(['usrA', 'usrB', 'usrC', 'usrG'])
   })
+
+  test('takes the rows away when a search begins, and gives the search up for another view', async () => {
+    await page.route('**/v1/users?*', (route) => held.push(route))
+    await page.locator('#find').fill('dora')
+    const search = await until('the search', () => held[0])
+    expect(await row('ann').count()).toBe(0)
+    await page.getByRole('button', { name: 'Reports' }).click()
+    await until('its end', () => search.request().failure())
+  })
 })

@@ -13,3 +13,16 @@ test.for([
   const { api } = await import(join(root, 'web/console/api.js'))
   await expect(api('users/usrA/password', { method: 'POST' })).rejects.toThrow('cannot be read')
 })
+
+test.for([
+  ['users', ' usrAbcDefGhiJk\t', 'usrAbcDefGhiJk'],
+  ['topics', 'chnAbcDefGhiJk ', 'grpAbcDefGhiJk'],
+  ['topics', 'chn', 'chn'],
+])('the console finds %s by what is copied from a report: "%s"', async ([what, typed, text]) => {
+  vi.stubGlobal('sessionStorage', { getItem: () => 'token' })
+  vi.stubGlobal('fetch', async (path: string) =>
+    Response.json({ found: [new URL(path, 'http://node').searchParams.get('text')], next: null }),
+  )
+  const { searchPages } = await import(join(root, 'web/console/api.js'))
+  expect(await searchPages(what, typed, 100)).toEqual({ found: [text], next: null })
+})

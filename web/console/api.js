@@ -6,7 +6,7 @@ export const isSignedIn = () => sessionStorage.getItem(key) !== null
 
 export async function api(
   path,
-  { method = 'GET', body, token = sessionStorage.getItem(key) } = {},
+  { method = 'GET', body, signal, token = sessionStorage.getItem(key) } = {},
 ) {
   const headers = { 'x-flotilla-operator': 'console' }
   if (token !== null) headers.authorization = `Bearer ${token}`
@@ -15,7 +15,7 @@ export async function api(
     method,
     headers,
     body: body === undefined ? undefined : JSON.stringify(body),
-    signal: AbortSignal.timeout(10_000),
+    signal: AbortSignal.any([AbortSignal.timeout(10_000), ...(signal ? [signal] : [])]),
   }).catch(() => {
     throw new Error('This node does not answer. Open the console of another one.')
   })
@@ -70,13 +70,27 @@ export function signIn() {
 }
 
 /** The latest `most` reports, newest first, and how many there are. A node gives them by pages, the oldest first. */
-export async function latestReports(most) {
+export async function latestReports(most, signal) {
   let [latest, count, next] = [[], 0, 1]
   while (next !== null) {
-    const page = await api(`topics/sys/messages?since=${next}`)
+    const page = await api(`topics/sys/messages?since=${next}`, { signal })
     latest = [...latest, ...page.messages].slice(-most)
     count += page.messages.length
     next = page.next
   }
   return { latest: latest.toReversed(), count }
+}
+
+/** Users or topics, until there are `enough`. A page may be empty though others follow: each looks at some partitions. */
+export async function searchPages(what, typed, enough, signal) {
+  // Reports name a channel as its readers do, and the list as its writers do.
+  const text = typed.trim().replace(/^chn(?=[\w-]{11}$)/, 'grp')
+  const found = []
+  let next = ''
+  while (next !== null && found.length < enough) {
+    const page = await api(`${what}?${new URLSearchParams({ text, after: next })}`, { signal })
+    found.push(...page.found)
+    next = page.next
+  }
+  return { found, next }
 }

@@ -1,5 +1,5 @@
 // Users, groups, reports and the audit log. All of it needs the admin token.
-import { api, latestReports } from './api.js'
+import { api, latestReports, searchPages } from './api.js'
 import { element, rows } from './page.js'
 import { reportText } from './report-text.js'
 
@@ -14,23 +14,10 @@ let view = 'users'
 /** Rows that are shown. More are found by a part of their name. */
 const enough = 100
 
-/** A page may be empty though others follow: each looks at some partitions. */
-async function search(what) {
-  const text = find.value
-  const found = []
-  let next = ''
-  while (next !== null && found.length < enough) {
-    const page = await api(`${what}?${new URLSearchParams({ text, after: next })}`)
-    found.push(...page.found)
-    next = page.next
-  }
-  return { found, next }
-}
-
 /** What each view shows: the heads and rows of its table, and a remark. */
 const views = {
-  async users() {
-    const page = await search('users')
+  async users(signal) {
+    const page = await searchPages('users', find.value, enough, signal)
     const body = page.found.map((it) => [
       it.uid, // reports and the audit log name users by it, and anybody may take another's as a name
       clipped(it.login || it.externalId || ''),
@@ -41,8 +28,8 @@ const views = {
     ])
     return { heads: ['Id', 'Login', 'Name', 'State', 'Since', ''], body, remark: more(page) }
   },
-  async topics() {
-    const page = await search('topics')
+  async topics(signal) {
+    const page = await searchPages('topics', find.value, enough, signal)
     const body = page.found.map((it) => [
       clipped(it.name || it.topic),
       it.topic,
@@ -61,8 +48,8 @@ const views = {
     const heads = ['Name', 'Id', 'Kind', 'Last number', 'Last change', '']
     return { heads, body, remark: more(page) }
   },
-  async reports() {
-    const { latest, count } = await latestReports(enough)
+  async reports(signal) {
+    const { latest, count } = await latestReports(enough, signal)
     const body = latest.map((it) => [
       date(it.ts),
       it.from,
@@ -72,12 +59,12 @@ const views = {
     const remark = count === 0 ? 'Nobody has reported anything.' : older
     return { heads: ['When', 'From', 'Report'], body, remark, endsInText: true }
   },
-  async audit() {
+  async audit(signal) {
     // The log is kept by the months of UTC. The present one may be a minute old.
     const month = monthOf(Date.now())
-    const entries = await api(`audit?month=${month}`)
+    const entries = await api(`audit?month=${month}`, { signal })
     if (entries.length < enough) {
-      const before = await api(`audit?month=${monthOf(Date.parse(month) - 1)}`)
+      const before = await api(`audit?month=${monthOf(Date.parse(month) - 1)}`, { signal })
       entries.push(...before.slice(0, enough - entries.length))
     }
     const body = entries.map((it) => [
@@ -135,34 +122,40 @@ function doneText({ login, password, changed }) {
   return changed === false ? 'It was so already.' : 'Done.'
 }
 
-/** How often something was asked for. An answer that comes behind a later question is not shown. */
-let asked = 0
+/** A later question ends the one before, which may have many pages to go. Its answer is not shown. */
+let asking = new AbortController()
 
 async function show() {
-  const question = ++asked
+  asking.abort()
+  asking = new AbortController()
+  const { signal } = asking
   for (const button of buttons) button.setAttribute('aria-pressed', button.dataset.view === view)
   find.hidden = view !== 'users' && view !== 'topics'
   try {
-    const { heads, body, remark, endsInText } = await views[view]()
-    if (question !== asked) return
+    const { heads, body, remark, endsInText } = await views[view](signal)
+    if (signal.aborted) return
     rows(found, heads, body)
     if (endsInText)
       for (const row of found.querySelectorAll('td:last-child')) row.className = 'text'
     answer.textContent = remark
   } catch (error) {
-    if (question !== asked) return
+    if (signal.aborted) return
     found.replaceChildren()
     answer.textContent = error.message
   }
 }
 
-/** Nothing of the view before stays while the node is asked: its buttons would still work. */
-function openView(name) {
-  view = name
+/** No row of before stays while the node is asked: it would pass for the answer, and its buttons would still work. */
+function showAnew() {
   found.replaceChildren()
-  outcome.textContent = ''
   answer.textContent = 'Loading…'
   void show()
+}
+
+function openView(name) {
+  view = name
+  outcome.textContent = ''
+  showAnew()
 }
 
 function more({ found: these, next }) {
@@ -196,5 +189,5 @@ for (const button of buttons) button.addEventListener('click', () => openView(bu
 let waiting
 find.addEventListener('input', () => {
   clearTimeout(waiting)
-  waiting = setTimeout(() => void show(), 250)
+  waiting = setTimeout(showAnew, 250)
 })
