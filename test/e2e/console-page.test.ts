@@ -88,4 +88,19 @@ describe.runIf(hasBrowser)('the console, with answers in place of a cluster', ()
     await page.getByRole('button', { name: 'Reports' }).click()
     await until('its end', () => search.request().failure())
   })
+
+  test('signs in with a node that has no majority', async () => {
+    await page.route(/v1\/(?!vitals|ring|status)/, (route) => {
+      if (route.request().headers()['authorization'] !== 'Bearer new')
+        return route.fulfill({ status: 401 })
+      // Of all that needs the token, a node knows only this by itself.
+      const isKnown = route.request().url().endsWith('/deliveries')
+      return route.fulfill({ status: isKnown ? 200 : 503, json: { says: 'nobody leads' } })
+    })
+    await page.getByRole('button', { name: 'Users' }).click()
+    await page.locator('#token').fill('new')
+    await page.locator('#token').press('Enter')
+    await page.getByText('nobody leads').waitFor()
+    expect(await page.locator('#login').isVisible()).toBe(false)
+  })
 })

@@ -56,7 +56,7 @@ export function signIn() {
     const token = input.value.trim()
     try {
       if (/[^!-~]/.test(token)) throw new Error(refused) // tokens are ASCII, and a header cannot hold everything
-      await api('invitations', { token }) // only whoever has the token may read them
+      await api('deliveries', { token }) // it needs the token, and a node answers it without a majority
     } catch (error) {
       wrong.textContent = error.message
       wrong.hidden = false
