@@ -103,4 +103,19 @@ describe.runIf(hasBrowser)('the console, with answers in place of a cluster', ()
     await page.getByText('nobody leads').waitFor()
     expect(await page.locator('#login').isVisible()).toBe(false)
   })
+
+  test('marks its figures as old while the node does not answer', async () => {
+    const opacity = () => page.evaluate(`getComputedStyle(document.querySelector('.nodes')).opacity`)
+    await page.locator('#cluster', { hasText: 'test' }).waitFor()
+    await page.route('**/v1/vitals', (route) => route.abort())
+    await page.locator('#health', { hasText: 'This node does not answer' }).waitFor()
+    expect(await opacity()).not.toBe('1')
+    await page.unroute('**/v1/vitals')
+    await page.locator('#health', { hasText: 'n1 does not answer' }).waitFor()
+    expect(await opacity()).toBe('1')
+    expect(await page.locator('#events li').allInnerTexts()).toEqual([
+      expect.stringContaining('go on'),
+      expect.stringContaining('stand still'),
+    ])
+  })
 })

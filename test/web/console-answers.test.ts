@@ -26,3 +26,14 @@ test.for([
   const { searchPages } = await import(join(root, 'web/console/api.js'))
   expect(await searchPages(what, typed, 100)).toEqual({ found: [text], next: null })
 })
+
+test.for([
+  ['no answer comes', () => Promise.reject(new Error('timeout'))],
+  ['a proxy gives up', async () => new Response('<h1>Gateway Timeout</h1>', { status: 504 })],
+] as const)('the console says that a change may hold if %s', async ([, fetch]) => {
+  vi.stubGlobal('sessionStorage', { getItem: () => 'token' })
+  vi.stubGlobal('fetch', fetch)
+  const { api } = await import(join(root, 'web/console/api.js'))
+  await expect(api('users/usrA', { method: 'DELETE' })).rejects.toThrow('may have been made')
+  await expect(api('users')).rejects.not.toThrow('may have been made')
+})

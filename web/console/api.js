@@ -11,13 +11,14 @@ export async function api(
   const headers = { 'x-flotilla-operator': 'console' }
   if (token !== null) headers.authorization = `Bearer ${token}`
   if (body !== undefined) headers['content-type'] = 'application/json'
+  const unsure = method === 'GET' ? '' : ' The change may have been made all the same.'
   const response = await fetch(`v1/${path}`, {
     method,
     headers,
     body: body === undefined ? undefined : JSON.stringify(body),
     signal: AbortSignal.any([AbortSignal.timeout(10_000), ...(signal ? [signal] : [])]),
   }).catch(() => {
-    throw new Error('This node does not answer. Open the console of another one.')
+    throw new Error(`This node does not answer. Open the console of another one.${unsure}`)
   })
   const answer = await response.json().catch(() => null)
   // It was cut, or comes from a proxy.
@@ -25,7 +26,7 @@ export async function api(
     throw new Error('The answer cannot be read. If you have changed something, look whether it holds.')
   if (response.ok) return answer
   if (response.status !== 401)
-    throw new Error(answer?.says ?? answer?.error ?? `the node answered ${response.status}`)
+    throw new Error(answer?.says ?? answer?.error ?? `The node answered ${response.status}.${unsure}`)
   // Otherwise somebody is trying a token, or has signed in since the request was sent.
   if (token === sessionStorage.getItem(key)) signOut()
   throw new Error(token === null ? 'Sign in to see this cluster.' : refused)

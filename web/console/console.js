@@ -40,6 +40,7 @@ async function look() {
   const before = looks.at(-1)
   looks.push(now)
   if (looks.length > maxLooks) looks.shift()
+  markOld(false)
   show(before, now)
   cluster ??= await nameCluster()
 }
@@ -143,6 +144,14 @@ function note(event) {
   while (list.children.length > maxEvents) list.lastChild.remove()
 }
 
+/** The last figures stay when no new ones come, but must not pass for the present. */
+function markOld(isOld) {
+  const { classList } = document.querySelector('#live')
+  if (classList.contains('old') === isOld) return
+  classList.toggle('old', isOld)
+  note(isOld ? 'The figures stand still: this page gets no new ones' : 'The figures go on')
+}
+
 function say(text, isWell) {
   const health = document.querySelector('#health')
   if (health.textContent !== text) health.textContent = text
@@ -175,6 +184,7 @@ async function watch() {
       await look()
     } catch (error) {
       say(error.message, false)
+      markOld(looks.length > 0)
     }
     await new Promise((go) => setTimeout(go, Math.max(0, everyMs - (performance.now() - began))))
   }
