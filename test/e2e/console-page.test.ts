@@ -118,4 +118,11 @@ describe.runIf(hasBrowser)('the console, with answers in place of a cluster', ()
       expect.stringContaining('stand still'),
     ])
   })
+
+  test('keeps a long report from pushing the others out of sight', async () => {
+    await page.getByRole('button', { name: 'Reports' }).click()
+    const messages = [{ ts: 0, from: 'usrLong', content: 'word '.repeat(2_000) }]
+    await (await until('the question', () => held[0])).fulfill({ json: { messages, next: null } })
+    expect((await row('usrLong').boundingBox())!.height).toBeLessThan(200)
+  })
 })
