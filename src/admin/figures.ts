@@ -136,6 +136,7 @@ export function healthOf({ nodes, ring }: Look): {
   const unready = nodes.flatMap(({ name, vitals }) =>
     vitals === null || vitals.reasons.length === 0 ? [] : [`${name}: ${vitals.reasons.join('; ')}`],
   )
+  const damaged = nodes.filter(({ vitals }) => vitals?.damage !== undefined)
   const bad = [
     ...(silent.length > 0
       ? [`${silent.join(' and ')} ${silent.length > 1 ? 'do' : 'does'} not answer`]
@@ -144,6 +145,7 @@ export function healthOf({ nodes, ring }: Look): {
       ? [`${leaderless} of ${ring.partitions.length} partitions have no leader`]
       : []),
     ...unready,
+    ...damaged.map(({ name }) => `${name} has a damaged store: see flotilla doctor`),
   ]
   if (bad.length > 0) return { isWell: false, says: bad.join(' · ') }
   return {

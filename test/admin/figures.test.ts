@@ -93,3 +93,10 @@ test('the health of a cluster is one sentence', () => {
     says: 'n1 does not answer · 1 of 2 partitions have no leader · n2: the disk is full',
   })
 })
+
+test('a node that goes on with a damaged store is not well, although it is ready', () => {
+  expect(healthOf(look([{ ...calm, damage: 'a table file' }], ['n1']))).toEqual({
+    isWell: false,
+    says: 'n1 has a damaged store: see flotilla doctor',
+  })
+})
