@@ -13,7 +13,7 @@ const users = [
 ]
 const answers: Record<string, unknown> = {
   '/v1/vitals': { nodes: [{ name: 'n1', vitals: null }] },
-  '/v1/ring': { version: 1, partitions: [] },
+  '/v1/ring': { version: 0, partitions: [] },
   '/v1/status': { cluster: { name: 'test' } },
   '/v1/users': { found: users, next: null },
 }

@@ -6,10 +6,11 @@ const drawn = document.querySelector('#ring')
 const inner = 62
 const outer = 92
 const nobody = '#c22f2f'
-let slices = []
+/** Undefined until the first look. A node that has no table yet tells of no partitions. */
+let slices
 
 export function drawRing({ partitions }, moved, names, perSecond) {
-  if (slices.length !== partitions.length) layOut(partitions.length)
+  if (slices?.length !== partitions.length) layOut(partitions.length)
   for (const [i, it] of partitions.entries()) {
     const { leader, preferred } = slices[i]
     leader.setAttribute('fill', it.actual === null ? nobody : colourOf(it.actual, names))
