@@ -105,7 +105,8 @@ describe.runIf(hasBrowser)('the console, with answers in place of a cluster', ()
   })
 
   test('marks its figures as old while the node does not answer', async () => {
-    const opacity = () => page.evaluate(`getComputedStyle(document.querySelector('.nodes')).opacity`)
+    const opacity = () =>
+      page.evaluate(`getComputedStyle(document.querySelector('.nodes')).opacity`)
     await page.locator('#cluster', { hasText: 'test' }).waitFor()
     await page.route('**/v1/vitals', (route) => route.abort())
     await page.locator('#health', { hasText: 'This node does not answer' }).waitFor()

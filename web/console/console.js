@@ -40,7 +40,6 @@ async function look() {
   const before = looks.at(-1)
   looks.push(now)
   if (looks.length > maxLooks) looks.shift()
-  markOld(false)
   show(before, now)
   cluster ??= await nameCluster()
 }
@@ -182,6 +181,7 @@ async function watch() {
     const began = performance.now()
     try {
       await look()
+      markOld(false)
     } catch (error) {
       say(error.message, false)
       markOld(looks.length > 0)
