@@ -86,7 +86,10 @@ describe.runIf(hasBrowser)('the console, with answers in place of a cluster', ()
     const search = await until('the search', () => held[0])
     expect(await row('ann').count()).toBe(0)
     await page.getByRole('button', { name: 'Reports' }).click()
-    await until('its end', () => search.request().failure())
+    await until('the question for reports', () => held[1])
+    await search.fulfill({ json: { found: [], next: '2 ' } })
+    for (let looks = 0; looks < 2; looks++) await page.waitForResponse('**/v1/vitals')
+    expect(held).toHaveLength(2)
   })
 
   test('signs in with a node that has no majority', async () => {

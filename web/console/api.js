@@ -8,6 +8,7 @@ export async function api(
   path,
   { method = 'GET', body, signal, token = sessionStorage.getItem(key) } = {},
 ) {
+  signal?.throwIfAborted() // nobody wants this page any more
   const headers = { 'x-flotilla-operator': 'console' }
   if (token !== null) headers.authorization = `Bearer ${token}`
   if (body !== undefined) headers['content-type'] = 'application/json'
@@ -16,7 +17,7 @@ export async function api(
     method,
     headers,
     body: body === undefined ? undefined : JSON.stringify(body),
-    signal: AbortSignal.any([AbortSignal.timeout(10_000), ...(signal ? [signal] : [])]),
+    signal: AbortSignal.timeout(10_000),
   }).catch(() => {
     throw new Error(`This node does not answer. Open the console of another one.${unsure}`)
   })
