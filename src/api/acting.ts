@@ -4,6 +4,8 @@ import type { Principal, Subscriber, Topics } from '../edge/topics.ts'
 import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { limits } from '../limits.ts'
+import type { MemoryShare } from '../limits.ts'
 import { membersOf } from '../wire/json-text.ts'
 import { errorOf, Problem } from './problem.ts'
 
@@ -29,14 +31,17 @@ export interface CommandResult {
 }
 
 /**
- * Characters of the messages in one result, which is held in memory as a whole. A full page of the default `max-message-size`
+ * Bytes of the messages in one result, which is held in memory as a whole. A full page of the default `max-message-size`
  * fits, and so does the largest single message. Above: the result is cut, and no more is read.
  */
-const maxResultChars = 16 * 1024 * 1024
+const maxResultBytes = 16 * 1024 * 1024
+/** So much a result may have however much the others hold, and at least one message. */
+const leastResultBytes = limits.historyPageBytes
 
 /**
  * Carries out one command for a user, as if a session of theirs had sent it. `id`: a session id that nobody
- * else has. Throws a Problem if it is refused, or if nobody knows whether it was done.
+ * else has. Throws a Problem if it is refused, or if nobody knows whether it was done. `memory`: for the
+ * messages of all results. This one is cut when it has as much as is free.
  */
 export function actAs(
   topics: Pick<Topics, 'act'>,
@@ -44,13 +49,14 @@ export function actAs(
   id: string,
   topic: TopicName,
   command: Command,
+  memory?: MemoryShare,
 ): Promise<CommandResult> {
   return new Promise((resolve, reject) => {
-    const taker = new AnswerTaker(user, id)
+    const taker = new AnswerTaker(user, id, memory)
     const said = clientTopicName(topic, user.uid)
     const named = user.admin === undefined ? command : { ...command, admin: user.admin }
     topics.act(taker, { id: 'api', said, topic, asChan: false, command: named }, () => {
-      const answer = taker.answer()
+      const answer = taker.end()
       if (answer instanceof Problem) reject(answer)
       else resolve(answer)
     })
@@ -105,10 +111,13 @@ class AnswerTaker implements Subscriber, Principal {
   readonly knowsNotices = false
   readonly isProgram = true
   readonly #messages: ReadonlyMap<string, string>[] = []
-  #chars = 0
+  readonly #memory: MemoryShare | undefined
+  /** Of `#messages`. */
+  #bytes = 0
   #ctrl: Ctrl | undefined
 
-  constructor({ uid, serial, level }: ActingUser, id: string) {
+  constructor({ uid, serial, level }: ActingUser, id: string, memory?: MemoryShare) {
+    this.#memory = memory
     this.uid = uid
     this.serial = serial
     this.level = level
@@ -120,20 +129,32 @@ class AnswerTaker implements Subscriber, Principal {
   }
 
   deliver({ json }: ServerMessage): boolean {
-    const isMessage = json.startsWith('{"data":')
-    if (isMessage) this.#chars += json.length
-    this.hasEnded = this.#chars > maxResultChars && this.#messages.length > 0
     if (this.hasEnded) return false
-    const data = isMessage ? membersOf(json).get('data') : undefined
-    if (data !== undefined) this.#messages.push(membersOf(data))
-    else this.#ctrl ??= (JSON.parse(json) as { ctrl?: Ctrl }).ctrl
+    if (!json.startsWith('{"data":')) {
+      this.#ctrl ??= (JSON.parse(json) as { ctrl?: Ctrl }).ctrl
+      return true
+    }
+    const bytes = Buffer.byteLength(json)
+    this.hasEnded = !this.#fits(bytes)
+    if (this.hasEnded) return false
+    this.#bytes += bytes
+    this.#memory?.add(bytes)
+    this.#messages.push(membersOf(membersOf(json).get('data') as string))
     return true
+  }
+
+  #fits(bytes: number): boolean {
+    const inAll = this.#bytes + bytes
+    if (this.#messages.length === 0 || inAll <= leastResultBytes) return true
+    return inAll <= maxResultBytes && this.#memory?.allows(bytes, inAll) !== false
   }
 
   keep(): void {}
   revoked(): void {}
 
-  answer(): CommandResult | Problem {
+  /** The command is done. Gives the memory back. */
+  end(): CommandResult | Problem {
+    this.#memory?.add(-this.#bytes)
     if (this.hasEnded) return { code: 208, params: {}, messages: this.#messages, isCut: true }
     const { code, text, params = {} } = this.#ctrl ?? { code: 500, text: '' }
     if (code >= 400) {

@@ -206,13 +206,24 @@ export class ApiServer {
         const answer = await this.#runner.carryOut(one, this.#callOf(one, request, reply))
         seconds.observe((this.#deps.clock.monotonic() - began) / 1_000)
         reply.code(one.status ?? 200)
-        const text =
+        const written =
           answer instanceof JsonText
-            ? answer.text
+            ? this.#counted(answer, reply)
             : withKeptNumbers(reply.serializeInput(answer as Record<string, Json>, shape))
-        return reply.type(jsonType).send(text)
+        return reply.type(jsonType).send(written)
       },
     })
+  }
+
+  /** Such answers have messages. They count until the program has taken them, and wait outside the heap. */
+  #counted({ text }: JsonText, { raw }: FastifyReply): Buffer {
+    const { answerMemory } = this.#deps.api
+    const bytes = Buffer.from(text)
+    if (raw.destroyed) return bytes
+    const { length } = bytes
+    answerMemory.add(length)
+    raw.once('close', () => answerMemory.add(-length))
+    return bytes
   }
 
   #callOf(one: Operation, request: FastifyRequest, reply: FastifyReply): AdmittedCall {

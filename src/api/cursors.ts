@@ -36,7 +36,8 @@ export async function oldestIn(
   const { user, id, topic } = view
   const data = { since: after + 1, before: end + 1, limit: limits.maxHistoryPage }
   const query = { what: ['data'], data, withReactions: true } as const
-  const { messages, isCut } = await actAs(api.topics, user, id, topic, { kind: 'get', query })
+  const command = { kind: 'get', query } as const
+  const { messages, isCut } = await actAs(api.topics, user, id, topic, command, api.answerMemory)
   if (isCut !== true) return { messages, next: end }
   // The newest come first. Probably as many of the oldest fit.
   const unread = Number(messages.at(-1)?.get('seq')) - 1

@@ -242,7 +242,8 @@ const find = operation({
     const [topic, user] = await readerOf(api, { app, params, query })
     const data = { before: Number(query['before']), limit: Number(query['limit']), ...sought }
     const command = { kind: 'get', query: { what: ['data'], data } } as const
-    const { messages, params: end, isCut } = await actAs(api.topics, user, id, topic, command)
+    const found = await actAs(api.topics, user, id, topic, command, api.answerMemory)
+    const { messages, params: end, isCut } = found
     const before = isCut === true ? messages.at(-1)?.get('seq') : end['before']
     const more = before === undefined ? '' : `,"before":${Number(before)}`
     return new JsonText(`{"messages":${shown(messages)}${more}}`)
@@ -272,7 +273,7 @@ const findAll = operation({
     const user = await api.accounts.acting(app, params['user'])
     const data = { limit: Number(query['limit']), ...sought }
     const command = { kind: 'get', query: { what: ['data'], data } } as const
-    const found = await actAs(api.topics, user, id, meTopic(user.uid), command)
+    const found = await actAs(api.topics, user, id, meTopic(user.uid), command, api.answerMemory)
     const more = found.isCut === true || found.params['more'] === true
     const named = found.messages.map((members) => {
       const said = JSON.parse(members.get('topic') ?? '""') as string

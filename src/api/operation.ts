@@ -4,6 +4,7 @@ import type { IdempotencyKey } from '../chat/sent-keys.ts'
 import type { Hub } from '../edge/hub.ts'
 import type { Topics } from '../edge/topics.ts'
 import type { ErrorCode } from '../errors.ts'
+import type { MemoryShare } from '../limits.ts'
 import type { Clock } from '../ports.ts'
 import type { KeptFile, SentFile } from '../session/sent-file.ts'
 import type { IdSource } from '../session/session-deps.ts'
@@ -19,6 +20,8 @@ export interface Api {
   readonly topics: Pick<Topics, 'act' | 'ask'>
   readonly accounts: Accounts
   readonly sessions: ClusterSessions
+  /** Of all answers with messages, while they are read and until their programs have taken them. */
+  readonly answerMemory: MemoryShare
   readonly mint: IdSource
   readonly tokens: TokenMint
   readonly clock: Clock

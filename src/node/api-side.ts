@@ -3,6 +3,7 @@ import { ApiServer } from '../api/api-server.ts'
 import type { ClusterSessions } from '../api/cluster-sessions.ts'
 import { splitAddress } from '../config/address.ts'
 import { pushApi } from '../goim/push-api.ts'
+import { MemoryShare } from '../limits.ts'
 import { hashPassword } from '../session/password.ts'
 import { TokenMint } from '../session/token.ts'
 import type { ClientPlaces } from './client-places.ts'
@@ -24,12 +25,14 @@ export function apiServerOf(
   const options = sessionOptions(deps.config, deps.node)
   const { hub } = deps.topics
   const cost = { costLog2: options.passwordCostLog2, blockSize: 8, parallel: 1 }
+  const held = metrics.gauge('api_answer_bytes', 'Messages in answers of the API that are under way')
   return new ApiServer({
     api: {
       hub,
       topics: deps.deliveries.topics,
       accounts: new Accounts(hub),
       sessions,
+      answerMemory: new MemoryShare(deps.node.shares.sendQueueBytes, held),
       mint: deps.mint,
       tokens: new TokenMint((nowMs) => secrets.tokenKeys(nowMs)),
       clock,
