@@ -34,7 +34,7 @@ export interface CommandResult {
  * Bytes of the messages in one result, which is held in memory as a whole. A full page of the default `max-message-size`
  * fits, and so does the largest single message. Above: the result is cut, and no more is read.
  */
-const maxResultBytes = 16 * 1024 * 1024
+export const maxResultBytes = 16 * 1024 * 1024
 /** So much a result may have however much the others hold, and at least one message. */
 const leastResultBytes = limits.historyPageBytes
 

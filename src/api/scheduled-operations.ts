@@ -1,5 +1,6 @@
 import { scheduledOf, scheduledText } from '../edge/scheduled.ts'
 import { Unanswered } from '../edge/topics.ts'
+import { maxResultBytes } from './acting.ts'
 import { topicFor } from './named-topics.ts'
 import { anyJson, JsonText, maybe, operation, topicText, userText } from './operation.ts'
 import type { Operation } from './operation.ts'
@@ -26,13 +27,14 @@ const list = operation({
         },
       },
     },
+    more: maybe({ type: 'boolean', description: 'later ones did not fit into this answer' }),
   },
   async run(api, { app, params }) {
     const { uid } = await api.accounts.lookingAfter(app, params['user'] ?? '')
-    const found = await scheduledOf(api.hub, uid)
+    const found = await scheduledOf(api.hub, uid, undefined, { maxBytes: maxResultBytes })
     if (found instanceof Unanswered) throw new Problem(found.why)
     const texts = found.messages.map((it) => scheduledText(it, it.topic))
-    return new JsonText(`{"messages":[${texts.join(',')}]}`)
+    return new JsonText(`{"messages":[${texts.join(',')}]${found.isCut ? ',"more":true' : ''}}`)
   },
 })
 

@@ -31,7 +31,7 @@ export type ScheduleRequest =
   /** Was that done before? → CtrlPart: the answer for a repetition | null */
   | { readonly kind: 'scheduled-before'; readonly idempotencyKey: IdempotencyKey }
   /** → ScheduledMessage[]: those of this user, the next one first */
-  | { readonly kind: 'scheduled'; readonly uid: UserId }
+  | ({ readonly kind: 'scheduled'; readonly uid: UserId } & OfSession)
   /** Deletes one, or all of this user. `admin`: who does it for them, for the audit log. → boolean: there was one */
   | ({
       readonly kind: 'unschedule'
@@ -43,7 +43,7 @@ export type ScheduleRequest =
   | { readonly kind: 'send-scheduled' }
 
 /** If the owner knows that this login was revoked, it answers with a CtrlPart of 403, as for a command. Owners up to 0.3.34 do not. */
-interface OfSession {
+export interface OfSession {
   readonly sentBy?: { readonly uid: UserId; readonly serial: number; readonly sid: SessionId }
 }
 

@@ -25,7 +25,10 @@ export function apiServerOf(
   const options = sessionOptions(deps.config, deps.node)
   const { hub } = deps.topics
   const cost = { costLog2: options.passwordCostLog2, blockSize: 8, parallel: 1 }
-  const held = metrics.gauge('api_answer_bytes', 'Messages in answers of the API that are under way')
+  const held = metrics.gauge(
+    'api_answer_bytes',
+    'Messages in answers of the API that are under way',
+  )
   return new ApiServer({
     api: {
       hub,

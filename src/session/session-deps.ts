@@ -1,6 +1,7 @@
 import { BrokenInvariant } from '../assert.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import type { FairQueue } from '../limits.ts'
 import type { Clock, Logger, Timers } from '../ports.ts'
 import type { Topics } from '../edge/topics.ts'
 import type { ActedFor } from './acted-for.ts'
@@ -50,6 +51,8 @@ export interface SessionDeps {
   /** How many others each user may approach. */
   readonly contacts: AddressGate
   readonly actedFor: ActedFor
+  /** Lists of what users have scheduled. Each may hold some MiB while it is made. */
+  readonly scheduledLists: FairQueue<UserId>
   readonly owed: Owed
   /** Requests that have begun or wait. */
   readonly requestMemory: RequestMemory

@@ -9,6 +9,7 @@ interface MemoryMetrics {
   readonly unfinishedBytes: Gauge
   readonly hoarders: Counter
   readonly delayedDownloads: Counter
+  readonly scheduledLists: Gauge
 }
 
 /** The metrics of a node's client address. */
@@ -140,6 +141,10 @@ function memoryMetrics(from: Metrics): MemoryMetrics {
     hoarders: from.counter(
       'session_hoarders_total',
       'Connections cut because what they had sent, or had not taken, took too much memory.',
+    ),
+    scheduledLists: from.gauge(
+      'session_scheduled_lists_waiting',
+      'Lists of scheduled messages that wait for their turn.',
     ),
     delayedDownloads: from.counter(
       'session_downloads_delayed_total',

@@ -38,7 +38,8 @@ test('all answers share one bound, also while they wait for their programs', asy
   const history = `/v1/topics/slf/messages?as=${user}&after=1`
   const search = `/v1/topics/slf/search?as=${user}&text=hay`
   const paths = [history, search, `/v1/users/${user}/search?text=hay&limit=20`]
-  const counts = () => Promise.all(paths.map(async (it) => (await api.get(it)).body.messages.length))
+  const counts = () =>
+    Promise.all(paths.map(async (it) => (await api.get(it)).body.messages.length))
   const allows = vi.spyOn(MemoryShare.prototype, 'allows')
   onTestFinished(() => allows.mockRestore())
 

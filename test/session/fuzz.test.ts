@@ -1,4 +1,4 @@
-import { MemoryShare } from '../../src/limits.ts'
+import { FairQueue, MemoryShare } from '../../src/limits.ts'
 import { ActedFor } from '../../src/session/acted-for.ts'
 import { AddressGate } from '../../src/session/address-gate.ts'
 import { RequestMemory } from '../../src/session/address-shares.ts'
@@ -66,6 +66,7 @@ class Bench {
       contacts: new AddressGate(0),
       newConnections: { paidBy() {}, requestedBy() {} },
       actedFor: new ActedFor(),
+      scheduledLists: new FairQueue(1, metrics.scheduledLists),
       owed: new Owed(metrics),
       codes: null,
       providers: null,

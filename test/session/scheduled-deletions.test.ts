@@ -30,7 +30,7 @@ test('the audit log tells of an administrator who deletes what another has sched
   ])
 })
 
-test('an owner that knows a login to be revoked deletes nothing for it', async () => {
+test('an owner that knows a login to be revoked neither deletes nor lists anything for it', async () => {
   const live = await LiveWorld.open(2)
   onTestFinished(() => live.close())
   const ann = await live.client('ann', { addresses: [live.addresses[1]!] })
@@ -38,5 +38,7 @@ test('an owner that knows a login to be revoked deletes nothing for it', async (
   const { id } = await ann.schedule('slf', 'one', new Date(Date.now() + 86_400_000))
   live.world.node(1).hub.isRevoked = (uid, serial) => uid === ann.user && serial === 1
   expect(await ann.cancelScheduled('slf', id!)).toMatchObject({ code: 403 })
+  expect(await ann.listScheduled('slf')).toMatchObject({ outcome: { code: 503 }, messages: [] })
+  live.world.node(1).hub.isRevoked = () => false
   expect((await ann.listScheduled('slf')).messages).toHaveLength(1)
 })

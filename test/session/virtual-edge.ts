@@ -2,7 +2,7 @@ import { ActedFor } from '../../src/session/acted-for.ts'
 import { AddressGate } from '../../src/session/address-gate.ts'
 import { websocketEncodings } from '../../src/session/websocket.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
-import { MemoryShare } from '../../src/limits.ts'
+import { FairQueue, MemoryShare } from '../../src/limits.ts'
 import { RequestMemory } from '../../src/session/address-shares.ts'
 import type { Metrics } from '../../src/ports.ts'
 import { silentLogger } from '../../src/ports.ts'
@@ -102,6 +102,7 @@ export class VirtualEdge {
       contacts: new AddressGate(0),
       newConnections: { paidBy() {}, requestedBy() {} },
       actedFor: new ActedFor(),
+      scheduledLists: new FairQueue(1, metrics.scheduledLists),
       owed: new Owed(metrics),
       requestMemory: new RequestMemory(new MemoryShare(Infinity, metrics.requestBytes)),
       codes: null,

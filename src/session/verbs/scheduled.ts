@@ -54,16 +54,17 @@ export async function listScheduled(
   { from: { uid }, topic }: Address,
   { id, topic: said }: NamedBody,
 ): Promise<Refusal | void> {
-  const { topics, clock } = session.deps
+  const { topics, clock, scheduledLists } = session.deps
   if (!topics.isSure(session.sid)) return refusal('no-owner')
-  const found = await scheduledOf(
-    topics,
-    uid,
-    kindOf(topic) === 'me' ? undefined : topic,
-    maxListBytes,
-  )
+  const inTime = forRequest(session.deps).topics
+  const terms = {
+    maxBytes: maxListBytes,
+    sentBy: loginBehind(session),
+    onRead: (bytes: number) => topics.debts.charge(uid, work.question + bytes * work.byteOut),
+  }
+  const only = kindOf(topic) === 'me' ? undefined : topic
+  const found = await scheduledLists.run(uid, () => scheduledOf(inTime, uid, only, terms))
   if (found instanceof Unanswered) return refusal(found.why)
-  topics.debts.charge(uid, found.asked * work.question)
   const list = found.messages.map((it) => scheduledText(it, clientTopicName(it.topic, uid)))
   const about = JSON.stringify({ id: id ?? undefined, topic: said, code: 200, text: 'ok' })
   const more = found.isCut ? ',"more":true' : ''
