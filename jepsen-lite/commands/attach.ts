@@ -1,6 +1,7 @@
 import type { CommandModule } from 'yargs'
 import { exitCodeOf } from '../exit-code.ts'
-import { AttachedWorld, readAttachFile } from '../world/attached.ts'
+import { readAttachFile } from '../world/attach-file.ts'
+import { AttachedWorld } from '../world/attached.ts'
 import { oneRun, runFlags } from './one-run.ts'
 import type { RunArguments } from './one-run.ts'
 

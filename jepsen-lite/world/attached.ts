@@ -7,6 +7,8 @@ import type { Prng } from '../prng.ts'
 import { LinkProxy } from '../proxy/link-proxy.ts'
 import { sleep } from '../sleep.ts'
 import { AdminView, factsOf } from './admin-view.ts'
+import { commandNames, splitAddress } from './attach-file.ts'
+import type { AttachFile, NodeCommandName, NodeCommands } from './attach-file.ts'
 import { holdersOf, statusOf, tryDoor } from './attached-fit.ts'
 import { developmentApiKey } from './cluster-config.ts'
 import { locateBy, rolesOf } from './roles.ts'
@@ -15,31 +17,8 @@ import type { Lack, Link, Need, NodeClock, NodeDisk, NodeEnd, Roles, World } fro
 import type { ImpostorEnd, Zones } from './world.ts'
 import { zonesBy } from './zones.ts'
 
-const commandNames = ['kill', 'terminate', 'restart', 'pause', 'resume'] as const
-type CommandName = (typeof commandNames)[number]
 const remedies = ['resume', 'restart'] as const
 type Remedy = (typeof remedies)[number]
-type Commands = Partial<Record<CommandName, string>>
-
-/** The file of `attach --cluster`; README.md explains it. */
-export interface AttachFile {
-  /** Missing: the key of clusters with the development profile. */
-  readonly apiKey?: string
-  /** PEM file of the authority behind the nodes' certificates. With it clients connect by TLS. */
-  readonly ca?: string
-  /** The code of `flotilla invite new`, for a cluster that wants one of new accounts. */
-  readonly invitation?: string
-  /** Of a partition, for nodes that are too old to tell; missing: 3. */
-  readonly replicas?: number
-  /** Run by a shell; `{node}` stands for the node's name. A node may have its own. */
-  readonly commands?: Commands
-  readonly nodes: readonly ({
-    readonly name: string
-    /** `host:port`. */
-    readonly client: string
-    readonly admin: string
-  } & Commands)[]
-}
 
 const adminDeadlineMs = 2_000
 /** A command may be done when its signal is sent. So often we look whether the node has gone, so many ms apart. */
@@ -54,7 +33,7 @@ interface AttachedNode {
   readonly name: string
   readonly view: AdminView
   readonly proxy: LinkProxy
-  readonly commands: Commands
+  readonly commands: NodeCommands
   /** What undoes the harm done to it. Owed from before the harm begins until it has succeeded. */
   readonly owed: Set<Remedy>
   /** Settles when its last command is over. */
@@ -91,7 +70,7 @@ export class AttachedWorld implements World {
   }
 
   lacks(need: Need): Lack | undefined {
-    const wanted: Partial<Record<Need, readonly CommandName[]>> = {
+    const wanted: Partial<Record<Need, readonly NodeCommandName[]>> = {
       processes: ['kill', 'restart'],
       stops: ['terminate', 'restart'],
       pauses: ['pause', 'resume'],
@@ -256,11 +235,11 @@ export class AttachedWorld implements World {
     return facts.flat()
   }
 
-  #command(node: Commands, name: CommandName): string | undefined {
+  #command(node: NodeCommands, name: NodeCommandName): string | undefined {
     return node[name] ?? this.#file.commands?.[name]
   }
 
-  #harm(name: string, how: CommandName, remedy: Remedy): Promise<void> {
+  #harm(name: string, how: NodeCommandName, remedy: Remedy): Promise<void> {
     return this.#inTurn(name, async (node) => {
       if (this.#stopping) throw new CouldNotRun('the run is being stopped')
       node.owed.add(remedy)
@@ -294,7 +273,7 @@ export class AttachedWorld implements World {
 }
 
 /** A command may succeed and hit nothing; a run in which nobody died must not pass for one with deaths. */
-async function end(node: AttachedNode, name: CommandName): Promise<void> {
+async function end(node: AttachedNode, name: NodeCommandName): Promise<void> {
   const boot = async (): Promise<string | undefined> => (await node.view.status())?.node.bootId
   const before = await boot()
   await run(node, name)
@@ -316,7 +295,7 @@ async function awaitBack(node: AttachedNode, remedy: Remedy, withinMs: number): 
   }
 }
 
-async function run(node: AttachedNode, name: CommandName): Promise<void> {
+async function run(node: AttachedNode, name: NodeCommandName): Promise<void> {
   const command = node.commands[name]
   if (command === undefined)
     throw new CouldNotRun(`the file has no command to ${name} ${node.name}`)
@@ -329,38 +308,4 @@ function readAuthority(path: string): string {
   } catch (error) {
     throw new CouldNotRun(`\`ca\` must name a PEM file: ${(error as Error).message}`)
   }
-}
-
-/** Throws CouldNotRun, saying what is wrong with the file. */
-export function readAttachFile(path: string): AttachFile {
-  const refuse = (says: string): never => {
-    throw new CouldNotRun(`${path}: ${says}`)
-  }
-  let file: AttachFile
-  try {
-    file = JSON.parse(readFileSync(path, 'utf8')) as AttachFile
-  } catch (error) {
-    return refuse((error as Error).message)
-  }
-  if (!Array.isArray(file.nodes) || file.nodes.length === 0) return refuse('there are no `nodes`')
-  const names = new Set<unknown>()
-  for (const [i, node] of file.nodes.entries()) {
-    for (const field of ['name', 'client', 'admin'] as const)
-      if (typeof node[field] !== 'string') refuse(`nodes[${i}] has no text \`${field}\``)
-    for (const field of ['client', 'admin'] as const) splitAddress(node[field], refuse)
-    if (names.has(node.name)) refuse(`there are two nodes ${node.name}`)
-    names.add(node.name)
-  }
-  return file
-}
-
-function splitAddress(
-  address: string,
-  refuse: (says: string) => never = (says) => {
-    throw new CouldNotRun(says)
-  },
-): [host: string, port: number] {
-  const [, host, port] = /^\[?([^\]]+)\]?:(\d+)$/.exec(address) ?? []
-  if (host === undefined || port === undefined) return refuse(`"${address}" is not host:port`)
-  return [host, Number(port)]
 }

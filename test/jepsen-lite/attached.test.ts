@@ -15,8 +15,9 @@ import { nemeses } from '../../jepsen-lite/nemesis/registry.ts'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { makeSeats } from '../../jepsen-lite/workload/seats.ts'
 import type { WorkloadContext } from '../../jepsen-lite/workload/workload.ts'
-import { AttachedWorld, readAttachFile } from '../../jepsen-lite/world/attached.ts'
-import type { AttachFile } from '../../jepsen-lite/world/attached.ts'
+import { readAttachFile } from '../../jepsen-lite/world/attach-file.ts'
+import type { AttachFile } from '../../jepsen-lite/world/attach-file.ts'
+import { AttachedWorld } from '../../jepsen-lite/world/attached.ts'
 import { ToyServer } from './toy-server.ts'
 
 vi.mock('../../jepsen-lite/hostile/attackers.ts')
