@@ -97,6 +97,8 @@ export interface RunPlan {
 export async function oneRun(argv: RunArguments, plan: RunPlan): Promise<Done> {
   const workload = workloads.find(({ name }) => name === argv.workload)
   if (!workload) throw new CouldNotRun(`there is no workload ${argv.workload}`)
+  for (const flag of ['lanes', 'topics'] as const)
+    if (argv[flag] < 1) throw new CouldNotRun(`--${flag} takes a number, 1 or more`)
   const wanted = nemesesNamed(argv.nemesis)
   const startedAt = new Date()
   const name = [workload.name, ...wanted.map((nemesis) => nemesis.name)].join('+')
@@ -188,10 +190,15 @@ function nemesesNamed(list: string): Nemesis[] {
   const names = list
     .split(',')
     .map((name) => name.trim())
-    .filter((name) => name !== '' && name !== 'none')
-  return names.map((name) => {
-    const found = nemeses.find((nemesis) => nemesis.name === name)
-    if (!found) throw new CouldNotRun(`there is no nemesis ${name}; see \`list\``)
-    return found
-  })
+    .filter((name) => name !== '')
+  // A variable of a script that is not set must not make a valid run without faults.
+  if (names.length === 0)
+    throw new CouldNotRun('--nemesis is empty; for a run without faults say --nemesis none')
+  return names
+    .filter((name) => name !== 'none')
+    .map((name) => {
+      const found = nemeses.find((nemesis) => nemesis.name === name)
+      if (!found) throw new CouldNotRun(`there is no nemesis ${name}; see \`list\``)
+      return found
+    })
 }
