@@ -1,4 +1,4 @@
-import { existsSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import type { Checker, CheckOptions } from './checker/checker.ts'
 import { kv } from './checker/kv.ts'
 import { nameModel } from './checker/name-model.ts'
@@ -12,7 +12,7 @@ import { Findings, worst } from './checker/verdict.ts'
 import { CouldNotRun } from './could-not-run.ts'
 import { BadHistory, readHistory } from './history.ts'
 import { BrokenPairing, History } from './operations.ts'
-import { runFolder } from './store.ts'
+import { hasNoVerdict, runFolder } from './store.ts'
 
 /** By which operations a model is recognised in a history. */
 const signs: Readonly<Record<ModelName, readonly string[]>> = {
@@ -28,7 +28,7 @@ const signs: Readonly<Record<ModelName, readonly string[]>> = {
 export async function loadHistory(path: string): Promise<History> {
   try {
     const file = statSync(path).isDirectory() ? runFolder(path).history : path
-    return new History(await readHistory(file))
+    return new History(await readHistory(file, { mayBeTorn: hasNoVerdict(path) }))
   } catch (error) {
     if (isMissing(error)) throw new CouldNotRun(`there is no history at ${path}`)
     throw asCouldNotRun(error)
@@ -68,10 +68,8 @@ export function checkData(
   model: ModelName | undefined,
   options: CheckOptions,
 ): Judgement {
-  const { logs, summary } = runFolder(path)
   const isDisaster = history.facts.some(({ f }) => signs.recovery.includes(f))
-  if (isDisaster || !existsSync(logs) || existsSync(summary))
-    return checkHistory(history, model, options)
+  if (isDisaster || !hasNoVerdict(path)) return checkHistory(history, model, options)
   const { result, verdicts } = checkHistory(history, model, { ...options, deliveryGrace: Infinity })
   const findings = new Findings('finished')
   findings.doubt('the run was broken off before its verdict')

@@ -1,6 +1,7 @@
 import { createReadStream, createWriteStream } from 'node:fs'
 import type { WriteStream } from 'node:fs'
 import { createInterface } from 'node:readline'
+import { CouldNotRun } from './could-not-run.ts'
 import { parseOp } from './op.ts'
 import type { Op, OpDraft } from './op.ts'
 
@@ -46,8 +47,11 @@ export async function* parseHistory(
   }
 }
 
-/** The whole history of the file at `path`. Throws BadHistory, or the error of the file system. */
-export async function readHistory(path: string): Promise<Op[]> {
+/**
+ * The whole history of the file at `path`. `mayBeTorn`: its writer may have stopped in the middle of the last line.
+ * Throws BadHistory, or the error of the file system.
+ */
+export async function readHistory(path: string, { mayBeTorn = false } = {}): Promise<Op[]> {
   const input = createReadStream(path, 'utf8')
   // Without this race a missing file would end as an empty history: readline does not pass errors on.
   const failed = new Promise<never>((_, reject) => input.once('error', reject))
@@ -55,10 +59,29 @@ export async function readHistory(path: string): Promise<Op[]> {
   const lines = createInterface({ input, crlfDelay: Infinity })
   const ops: Op[] = []
   const reading = (async () => {
-    for await (const op of parseHistory(lines, path)) ops.push(op)
+    for await (const op of parseHistory(mayBeTorn ? withoutTornEnd(lines) : lines, path))
+      ops.push(op)
   })()
   await Promise.race([reading, failed])
   return ops
+}
+
+async function* withoutTornEnd(lines: AsyncIterable<string>): AsyncGenerator<string> {
+  let last: string | undefined
+  for await (const line of lines) {
+    if (last !== undefined) yield last
+    last = line
+  }
+  if (last !== undefined && isJson(last)) yield last
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
 }
 
 /**
@@ -80,7 +103,11 @@ export class HistoryWriter {
     this.#maxOps = options.maxOps ?? 8_000_000
     if (options.path !== undefined) {
       this.#file = createWriteStream(options.path, { flags: 'w', highWaterMark: 1 << 20 })
-      this.#file.on('error', (error) => (this.#failure = error))
+      this.#file.on('error', ({ message }) => {
+        this.#failure = new CouldNotRun(
+          `the history cannot be written: ${message}. Make room, or name another folder with --store`,
+        )
+      })
     }
   }
 

@@ -23,19 +23,23 @@ export interface RunFolder {
   readonly nodes: string
 }
 
-/** Makes `<root>/<time>-<name>` and points `<root>/latest` at it. */
+/** Makes `<root>/<time>-<name>` and points `<root>/latest` at it. Throws CouldNotRun. */
 export function createRunFolder(root: string, name: string, startedAt: Date): RunFolder {
   const time = startedAt.toISOString().slice(0, 19).replaceAll(':', '').replace('T', '-')
   const safe = name.replaceAll(/[^A-Za-z0-9._+-]+/g, '_').slice(0, 100)
-  makeFolder(root)
-  const path = firstFree(join(root, `${time}-${safe}`))
-  const folder = makeRunFolder(path)
-  // A rename replaces the old link in one step, so `latest` always leads somewhere.
-  const fresh = join(root, `.latest-${process.pid}`)
-  rmSync(fresh, { force: true })
-  symlinkSync(basename(path), fresh)
-  renameSync(fresh, join(root, 'latest'))
-  return folder
+  try {
+    makeFolder(root)
+    const path = firstFree(join(root, `${time}-${safe}`))
+    const folder = makeRunFolder(path)
+    // A rename replaces the old link in one step, so `latest` always leads somewhere.
+    const fresh = join(root, `.latest-${process.pid}`)
+    rmSync(fresh, { force: true })
+    symlinkSync(basename(path), fresh)
+    renameSync(fresh, join(root, 'latest'))
+    return folder
+  } catch (error) {
+    throw new CouldNotRun(`${(error as Error).message}. Name another folder with --store`)
+  }
 }
 
 /** A folder at `path` with what a cluster needs in it. */
@@ -55,6 +59,12 @@ export function runFolder(path: string): RunFolder {
     logs: join(path, 'logs'),
     nodes: join(path, 'nodes'),
   }
+}
+
+/** Whether a run has left this folder before its verdict. */
+export function hasNoVerdict(folder: string): boolean {
+  const { logs, summary } = runFolder(folder)
+  return existsSync(logs) && !existsSync(summary)
 }
 
 /** What nodes stored, and the notes about their disks, are hundreds of MiB; nobody looks for a fault in them when all was well. */
