@@ -21,10 +21,14 @@ export function stopOnSignal(world: Pick<World, 'stop'>): () => void {
       console.error('jepsen-lite:', error instanceof CouldNotRun ? error.message : error)
     stop()
   }
-  for (const signal of signals) process.on(signal, stop)
+  const told = (): void => {
+    console.error('jepsen-lite: broken off; wait until the faults are undone')
+    stop()
+  }
+  for (const signal of signals) process.on(signal, told)
   process.on('uncaughtException', broke)
   return () => {
-    for (const signal of signals) process.off(signal, stop)
+    for (const signal of signals) process.off(signal, told)
     process.off('uncaughtException', broke)
   }
 }
