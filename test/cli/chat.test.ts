@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { Names } from '../../src/cli/chat/names.ts'
 import { StreamTerminal } from '../../src/cli/chat/terminal.ts'
 import { harmless } from '../../src/cli/harmless.ts'
@@ -248,11 +248,12 @@ test('on a terminal the password is not shown', async () => {
 
 /** A terminal of 10 columns that waits for a line. */
 function narrowTerminal() {
-  const input = Object.assign(new PassThrough(), { isTTY: true })
+  const input = Object.assign(new PassThrough(), { isTTY: true, setRawMode: () => {} })
   const output = Object.assign(new PassThrough(), { isTTY: true, columns: 10 })
   const terminal = new StreamTerminal(input, output)
   onTestFinished(() => terminal.close())
-  return { input, terminal, line: terminal.lines().next(), shown: () => String(output.read()) }
+  const lines = terminal.lines()
+  return { input, terminal, lines, line: lines.next(), shown: () => String(output.read()) }
 }
 
 test('a message is not wiped out by typing that takes several rows', async () => {
@@ -272,6 +273,38 @@ test('Ctrl-C says why the chat does not end yet', async () => {
   await line
   input.write('\u0003')
   await expect.poll(shown).toContain('Ctrl-C again')
+})
+
+test('what is typed while the last line waits for its answer keeps its order', async () => {
+  const { input, lines, line } = narrowTerminal()
+  input.write('first\rsec')
+  await line
+  const next = lines.next()
+  input.write('ond\r')
+  expect((await next).value).toBe('second')
+})
+
+test('Ctrl-Z stops the whole job, and the chat takes keys again afterwards', async () => {
+  const kill = vi.spyOn(process, 'kill').mockReturnValue(true)
+  onTestFinished(() => kill.mockRestore())
+  const { input, line } = narrowTerminal()
+  input.write('be\u001a')
+  await expect.poll(() => kill.mock.calls).toEqual([[0, 'SIGTSTP']])
+  input.write('fore\r')
+  expect((await line).value).toBe('before')
+})
+
+test('a question stays while its answer is corrected, and Ctrl-U clears a password', async () => {
+  const input = Object.assign(new PassThrough(), { isTTY: true, setRawMode: () => {} })
+  const output = Object.assign(new PassThrough(), { isTTY: true, columns: 80 })
+  const terminal = new StreamTerminal(input, output)
+  const name = terminal.ask('user name: ', false)
+  input.write('annx\u007f\r')
+  await name
+  expect(String(output.read())).toContain('\u001b[0Juser name: ann')
+  const password = terminal.ask('password: ', true)
+  input.write('wrong\u0015right\u{1f600}\u007f\r')
+  expect(await password).toBe('right')
 })
 
 test('what arrives after Ctrl-D is shown without a prompt', async () => {

@@ -44,23 +44,23 @@ export class StreamTerminal implements Terminal {
     }
     // What the person is typing may take several rows. The line goes where these began. `prompt` goes up
     // by as many rows and clears from there, so they must be below the line again.
-    const { rows } = this.#reader.getCursorPos()
-    moveCursor(this.#output, 0, -rows)
-    this.#output.write(`\r\u001b[J${line}\n${'\n'.repeat(rows)}`)
+    const rows = this.#wipe(this.#reader)
+    this.#output.write(`${line}\n${'\n'.repeat(rows)}`)
     this.#reader.prompt(true)
   }
 
   async ask(question: string, isSecret: boolean): Promise<string | undefined> {
     if (!this.isTty) return await this.#next()
-    this.#output.write(question)
-    return isSecret ? await this.#hidden() : await this.#next()
+    if (isSecret) return await this.#hidden(question)
+    this.#prompt(question)
+    return await this.#next()
   }
 
   async *lines(): AsyncGenerator<string> {
     if (this.isTty) {
       emitKeypressEvents(this.#input)
       this.#input.on('keypress', () => this.#typing())
-      this.#read().prompt()
+      this.#prompt('> ')
     }
     for (;;) {
       const line = await this.#next()
@@ -68,7 +68,7 @@ export class StreamTerminal implements Terminal {
       this.#isBusy = true
       yield line
       this.#isBusy = false
-      if (this.isTty) this.#reader?.prompt()
+      if (this.isTty) this.#reader?.prompt(true) // the next line may be half typed
     }
   }
 
@@ -83,20 +83,49 @@ export class StreamTerminal implements Terminal {
   }
 
   #read(): Interface {
-    this.#reader ??= createInterface({
+    if (this.#reader !== null) return this.#reader
+    const reader = createInterface({
       input: this.#input,
-      ...(this.isTty ? { output: this.#output, prompt: '> ' } : {}),
+      ...(this.isTty ? { output: this.#output } : {}),
       crlfDelay: Infinity,
     })
-      .once('close', () => (this.#reader = null)) // Ctrl-D closes it, too
-      .once('SIGINT', () => this.#interrupt())
-    return this.#reader
+    // Ctrl-D closes it, too.
+    reader.once('close', () => {
+      this.#reader = null
+      if (reader.terminal) this.#wipe(reader)
+    })
+    reader.once('SIGINT', () => this.#interrupt()).on('SIGTSTP', () => this.#suspend())
+    this.#reader = reader
+    return reader
+  }
+
+  #prompt(text: string): void {
+    const reader = this.#read()
+    reader.setPrompt(text)
+    reader.prompt(true)
+  }
+
+  /** Clears the prompt and what is typed behind it. Returns by how many rows the cursor went up. */
+  #wipe(reader: Interface): number {
+    const { rows } = reader.getCursorPos()
+    moveCursor(this.#output, 0, -rows)
+    this.#output.write('\r\u001b[J')
+    return rows
+  }
+
+  /** Ctrl-Z. The reader by itself would not stop `npx`, for which the shell waits, and would take no key after `fg`. */
+  #suspend(): void {
+    const input = this.#input as ReadStream
+    input.setRawMode(false)
+    process.kill(0, 'SIGTSTP') // to the whole job; it returns after `fg`
+    input.setRawMode(true)
+    this.#reader?.prompt(true)
   }
 
   /** Without the reader, the next Ctrl-C is a signal that ends the process. */
   #interrupt(): void {
-    if (this.#isBusy) this.say('* your last line waits for an answer; Ctrl-C again ends at once')
     this.#reader?.close()
+    if (this.#isBusy) this.say('* your last line waits for an answer; Ctrl-C again ends at once')
   }
 
   async #next(): Promise<string | undefined> {
@@ -107,21 +136,22 @@ export class StreamTerminal implements Terminal {
   }
 
   /** Reads a line without showing it. Nothing else may be reading lines now. */
-  async #hidden(): Promise<string> {
+  async #hidden(question: string): Promise<string> {
     const input = this.#input as ReadStream
     this.#reader?.close()
     this.#reader = null
     this.#pending = null
     input.setRawMode(true)
     input.resume()
-    let typed = ''
+    this.#output.write(question)
+    const typed: string[] = []
     try {
       return await new Promise<string>((resolve, reject) => {
         const take = (chunk: Buffer | string): void => {
           for (const char of chunk.toString()) {
             if (char === '\r' || char === '\n') {
               input.off('data', take)
-              resolve(typed)
+              resolve(typed.join(''))
               return
             }
             if (char === interrupt || char === endOfInput) {
@@ -129,7 +159,9 @@ export class StreamTerminal implements Terminal {
               reject(new CommandFailed('failed', 'no password was given'))
               return
             }
-            typed = char === erase || char === '\b' ? typed.slice(0, -1) : typed + char
+            if (char === eraseAll) typed.length = 0
+            else if (char === erase || char === '\b') typed.pop()
+            else typed.push(char)
           }
         }
         input.on('data', take)
@@ -145,3 +177,4 @@ export class StreamTerminal implements Terminal {
 const interrupt = '\u0003'
 const endOfInput = '\u0004'
 const erase = '\u007f'
+const eraseAll = '\u0015'
