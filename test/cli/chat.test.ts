@@ -152,6 +152,24 @@ test('lines sent while the nodes fail are stored once, in order, and shown once'
   rmSync(join(file, '..'), { recursive: true })
 })
 
+test('a line that is not sent is named, and a program learns of it from the exit code', async () => {
+  for (const node of nodes) node.fault = (_, { content }) => (content === 'two' ? 403 : undefined)
+  const anna = new Person('anna')
+  anna.types('secret-a', '/new g', 'one', 'two', '/etc/hosts has it', '/quit')
+  expect(await anna.ended).toMatchObject({
+    exit: 'failed',
+    message: 'lines that are not known to be sent: 1',
+  })
+  expect(anna.text).toContain('! not sent "two": fault 403')
+  expect(anna.text).toContain('! /etc/hosts is no command; the line was not sent')
+  const ben = new Person('ben', { topic: 'grpnowhere0000' })
+  ben.types('secret-b', 'one', 'two', '/quit')
+  expect(await ben.ended).toMatchObject({
+    exit: 'failed',
+    message: 'lines that are not known to be sent: 2',
+  })
+})
+
 test.for([
   [
     'a message where the password should be',

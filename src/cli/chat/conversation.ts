@@ -34,6 +34,9 @@ export class TerminalChat {
   readonly #say: (line: string) => void
   readonly #names = new Names()
   #topic: string | null = null
+  /** A topic could not be opened, or has ended. Lines that find none open were meant for it. */
+  #hasLostTopic = false
+  #unsent = 0
   #lastTyping = -Infinity
   readonly #asked = new Set<string>()
   /** Resolves when the last thing that happened is shown. */
@@ -99,6 +102,7 @@ export class TerminalChat {
       case '/quit':
         return false
       default:
+        if (word !== '/help') this.#say(`! ${harmless(word)} is no command; the line was not sent`)
         this.#say(help)
     }
     return true
@@ -110,6 +114,11 @@ export class TerminalChat {
       return
     }
     await this.#put(() => this.#client.subscribe(topic, this.#handlers()), topic)
+  }
+
+  /** How many lines were meant for a topic, and are not known to be stored there. */
+  get unsent(): number {
+    return this.#unsent
   }
 
   /** Resolves when everything that has arrived is shown. */
@@ -135,6 +144,7 @@ export class TerminalChat {
     if (called === this.#topic) return
     const { outcome, subscription } = await open()
     if (subscription === null) {
+      this.#hasLostTopic = true
       this.#failed(`cannot open ${harmless(called)}`, outcome)
       return
     }
@@ -155,6 +165,7 @@ export class TerminalChat {
       pres: (pres: Pres) => this.#showPresence(pres),
       ended: (why: CallOutcome) => {
         this.#topic = null
+        this.#hasLostTopic = true
         this.#say(`* this topic is over for you: ${why.text}`)
       },
     }
@@ -162,12 +173,16 @@ export class TerminalChat {
 
   async #send(text: string): Promise<void> {
     if (this.#topic === null) {
+      if (this.#hasLostTopic) this.#unsent++
       this.#say('open a topic first: /new NAME, /join TOPIC or /p2p USER')
       return
     }
     this.#lastTyping = -Infinity
     const outcome = await this.#publisher.publish(this.#topic, text)
-    if (outcome.kind !== 'ok') this.#failed('not sent', outcome)
+    if (outcome.kind === 'ok') return
+    this.#unsent++
+    const start = text.length > quotedLength ? `${text.slice(0, quotedLength)}…` : text
+    this.#failed(`not sent "${harmless(start)}"`, outcome)
   }
 
   async #who(): Promise<void> {
@@ -271,6 +286,9 @@ export class TerminalChat {
 function indented(text: string): string {
   return text.split('\n').map(harmless).join('\n    ')
 }
+
+/** Characters by which a complaint names its line. Others may have been typed since. */
+const quotedLength = 30
 
 /** Ids whose name was asked for. Above: they may be asked for again. */
 const maxAsked = 10_000

@@ -97,7 +97,11 @@ export async function chat(argv: ChatArguments, terminal: Terminal): Promise<voi
     if (connected.kind !== 'ok') throw new CommandFailed('unreachable', withCure(connected.text))
     const isFirstLine = !terminal.isTty && argv['password-file'] === undefined
     terminal.say(await enterAs(client, { login: user, password, isFirstLine }, argv.invitation))
-    await converse(client, terminal, argv.topic)
+    const unsent = await converse(client, terminal, argv.topic)
+    // A person has read of each. A program looks at the exit code.
+    if (unsent > 0 && !terminal.isTty) {
+      throw new CommandFailed('failed', `lines that are not known to be sent: ${unsent}`)
+    }
   } finally {
     client.close()
     terminal.close()
@@ -110,11 +114,12 @@ function withCure(why: string): string {
   return `${why}. Name the authority that signed it with --ca FILE, and use a name that it has`
 }
 
+/** Returns how many lines were not sent. */
 async function converse(
   client: FlotillaClient,
   terminal: Terminal,
   topic: string | undefined,
-): Promise<void> {
+): Promise<number> {
   const conversation = new TerminalChat({
     client,
     publisher: new Publisher(client, realClientDeps),
@@ -128,6 +133,7 @@ async function converse(
     if (!(await conversation.line(line))) break
   }
   await conversation.settled()
+  return conversation.unsent
 }
 
 interface Credentials {
