@@ -170,6 +170,18 @@ test('a line that is not sent is named, and a program learns of it from the exit
   })
 })
 
+test('the chat ends when the cluster does not take the login any more', async () => {
+  const anna = new Person('anna')
+  anna.types('secret-a', '/me')
+  await anna.sees('you are')
+  for (const node of nodes) {
+    node.fault = (verb) => (verb === 'login' ? 403 : undefined)
+    node.cut()
+  }
+  expect(await anna.ended).toMatchObject({ exit: 'failed', message: 'logged out: fault 403' })
+  expect(anna.text).not.toContain('* connected')
+})
+
 test.for([
   [
     'a message where the password should be',

@@ -13,6 +13,7 @@ import { caOption, clientTargetOf, trusting } from '../cluster/client-target.ts'
 import type { ClientTarget } from '../cluster/client-target.ts'
 import { clusterFileOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
+import { harmless } from '../harmless.ts'
 
 export interface ChatArguments {
   readonly node: readonly string[] | undefined
@@ -64,7 +65,7 @@ export const chatCommand: CommandModule<object, ChatArguments> = {
   },
 }
 
-/** Runs until `/quit` or the end of the input. Throws CommandFailed if no node can be reached. */
+/** Runs until `/quit` or the end of the input. Throws CommandFailed if no node can be reached, or the login ends. */
 export async function chat(argv: ChatArguments, terminal: Terminal): Promise<void> {
   const target = targetOf(argv)
   const user = argv.user ?? (await terminal.ask('user name: ', false))
@@ -77,6 +78,7 @@ export async function chat(argv: ChatArguments, terminal: Terminal): Promise<voi
     )
   }
   let isLost = false
+  let loggedOut: CommandFailed | undefined
   const client = new FlotillaClient({
     ...target,
     userAgent: 'flotilla-chat/0.1',
@@ -86,10 +88,13 @@ export async function chat(argv: ChatArguments, terminal: Terminal): Promise<voi
         isLost = true
       },
       ready: () => {
-        if (isLost) terminal.say('* connected')
+        if (isLost && loggedOut === undefined) terminal.say('* connected')
         isLost = false
       },
-      loggedOut: (why) => terminal.say(`! logged out: ${why.text}`),
+      loggedOut: (why) => {
+        loggedOut = new CommandFailed('failed', `logged out: ${harmless(whyOf(why))}`)
+        terminal.close()
+      },
     },
   })
   try {
@@ -98,6 +103,7 @@ export async function chat(argv: ChatArguments, terminal: Terminal): Promise<voi
     const isFirstLine = !terminal.isTty && argv['password-file'] === undefined
     terminal.say(await enterAs(client, { login: user, password, isFirstLine }, argv.invitation))
     const unsent = await converse(client, terminal, argv.topic)
+    if (loggedOut !== undefined) throw loggedOut
     // A person has read of each. A program looks at the exit code.
     if (unsent > 0 && !terminal.isTty) {
       throw new CommandFailed('failed', `lines that are not known to be sent: ${unsent}`)
