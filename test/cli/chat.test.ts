@@ -152,6 +152,20 @@ test('lines sent while the nodes fail are stored once, in order, and shown once'
   rmSync(join(file, '..'), { recursive: true })
 })
 
+test('edits and deletions of others are shown as such', async () => {
+  const anna = new Person('anna')
+  anna.types('secret-a', '/new g')
+  const topic = (await anna.sees(/\((grp\w+)\)/))[1] as string
+  cluster.publish(topic, 'usrben', 'at five')
+  for (const session of nodes.flatMap(({ sessions }) => [...sessions])) {
+    session.data(topic, { seq: 2, from: 'usrben', content: 'at six', head: { replace: ':1' } })
+    session.send({ pres: { topic, what: 'del', delseq: [{ low: 1, hi: 3 }, { low: 7 }] } })
+  }
+  await anna.sees(/\[2, edit of 1\] .*: at six\n\* deleted: 1 to 2, 7\n/)
+  anna.input.end()
+  await anna.ended
+})
+
 test('a line that is not sent is named, and a program learns of it from the exit code', async () => {
   for (const node of nodes) node.fault = (_, { content }) => (content === 'two' ? 403 : undefined)
   const anna = new Person('anna')

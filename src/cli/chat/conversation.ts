@@ -234,9 +234,10 @@ export class TerminalChat {
     if (data.from !== this.#client.user) this.#client.note(data.topic, 'read', data.seq)
   }
 
-  #messageLine({ seq, from, content }: Data): string {
+  #messageLine({ seq, from, head, content }: Data): string {
     const who = from === undefined ? '' : from === this.#client.user ? 'me' : this.#names.of(from)
-    return `[${seq}] ${who}: ${indented(textOf(content))}`
+    const edited = /^:(\d+)$/.exec(typeof head?.['replace'] === 'string' ? head['replace'] : '')
+    return `[${seq}${edited === null ? '' : `, edit of ${edited[1]}`}] ${who}: ${indented(textOf(content))}`
   }
 
   #showInfo({ from, what, src, topic }: Info): void {
@@ -245,7 +246,7 @@ export class TerminalChat {
     this.#say(`* ${this.#names.of(from)} is typing${where}`)
   }
 
-  #showPresence({ topic, src, what, act, seq }: Pres): void {
+  #showPresence({ topic, src, what, act, seq, delseq }: Pres): void {
     const about = src ?? topic
     this.#named(about, () => {
       const who = this.#names.of(about)
@@ -257,6 +258,7 @@ export class TerminalChat {
         const way = `/join ${harmless(about)}, then /history`
         this.#say(`* message ${seq ?? ''} in ${who}${by}. To read it: ${way}`)
       } else if (what === 'gone') this.#say(`* ${who} is gone`)
+      else if (what === 'del' && topic !== 'me') this.#say(`* deleted: ${rangesText(delseq)}`)
     })
   }
 
@@ -285,6 +287,13 @@ export class TerminalChat {
 /** Further lines are indented, so that they look like no other message. */
 function indented(text: string): string {
   return text.split('\n').map(harmless).join('\n    ')
+}
+
+/** `hi` is the first number behind a range. */
+function rangesText(delseq: unknown): string {
+  const ranges = (delseq ?? []) as readonly { low: number; hi?: number }[]
+  const texts = ranges.map(({ low, hi = 0 }) => (hi > low + 1 ? `${low} to ${hi - 1}` : low))
+  return harmless(texts.join(', '))
 }
 
 /** Characters by which a complaint names its line. Others may have been typed since. */
