@@ -76,8 +76,9 @@ export function eventsBetween(before: Look, now: Look): string[] {
 
 function nodeEvents(before: Look, now: Look): string[] {
   const events: string[] = []
-  for (const { name, vitals } of now.nodes) {
+  for (const { name, state, vitals } of now.nodes) {
     const known = before.nodes.find((node) => node.name === name)
+    if (state && known?.state && state !== known.state) events.push(`${name} is ${state}`)
     if (known === undefined) events.push(`${name} is a new member`)
     else if (vitals === null && known.vitals !== null) events.push(`${name} does not answer`)
     else if (vitals !== null && known.vitals === null) events.push(`${name} answers again`)
@@ -147,11 +148,12 @@ export function healthOf({ nodes, ring }: Look): {
     ...unready,
     ...damaged.map(({ name }) => `${name} has a damaged store: see flotilla doctor`),
   ]
-  if (bad.length > 0) return { isWell: false, says: bad.join(' · ') }
-  return {
-    isWell: true,
-    says: nodes.length === 1 ? 'The node is well' : `All ${nodes.length} nodes are well`,
-  }
+  const isWell = bad.length === 0
+  const well = nodes.length === 1 ? 'The node is well' : `All ${nodes.length} nodes are well`
+  const changing = nodes.flatMap(({ name, state = 'active' }) =>
+    state === 'active' ? [] : [`${name} is ${state}`],
+  )
+  return { isWell, says: [...(isWell ? [well] : bad), ...changing].join(' · ') }
 }
 
 function vitalsOf(name: string, look: Look | undefined): Vitals | null {

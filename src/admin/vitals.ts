@@ -1,6 +1,6 @@
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { TopicName } from '../ids/topic-name.ts'
-import type { NodeRole } from '../meta/meta-state.ts'
+import type { MemberState, NodeRole } from '../meta/meta-state.ts'
 import type { Readiness } from './facts.ts'
 import type { Distribution } from './metrics.ts'
 
@@ -55,6 +55,8 @@ export interface MemberVitals {
   readonly name: string
   /** As in MemberReport. */
   readonly role?: NodeRole
+  /** What the cluster has decided. Missing: the node that was asked is of 0.3.34 or older. */
+  readonly state?: MemberState
   /** Null: the node did not answer in time. */
   readonly vitals: Vitals | null
 }

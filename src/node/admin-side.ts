@@ -50,7 +50,7 @@ export function nodeFactsOf(
     store,
     members: () => {
       const state = meta.state()
-      if (state === null) return [{ ...identity, role: 'data' }]
+      if (state === null) return [{ ...identity, role: 'data', state: 'joining' }]
       return liveMembers(state).map((member) => ({ ...member, role: roleOf(member) }))
     },
     post: (to, m) => peers.post(to, m),

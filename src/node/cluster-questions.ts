@@ -94,9 +94,9 @@ export class ClusterQuestions {
   /** Null stands for a node that does not answer in time. */
   #askAll<A>(question: Question): Promise<(Member & { answer: A | null })[]> {
     const { self } = this.#deps
-    const answers = this.#deps.members().map(async ({ index, name, role }) => {
+    const answers = this.#deps.members().map(async ({ index, name, role, state }) => {
       const answer = index === self ? this.#answer(question) : await this.#ask(index, question)
-      return { index, name, role, answer: answer as A | null }
+      return { index, name, role, state, answer: answer as A | null }
     })
     return Promise.all(answers)
   }

@@ -100,3 +100,16 @@ test('a node that goes on with a damaged store is not well, although it is ready
     says: 'n1 has a damaged store: see flotilla doctor',
   })
 })
+
+test('a node that is draining is named, although all is well', () => {
+  const before = look([calm, calm], ['n1'])
+  const as = (state: 'active' | 'draining'): Look => ({
+    ...before,
+    nodes: [before.nodes[0]!, { ...before.nodes[1]!, state }],
+  })
+  const says = 'All 2 nodes are well · n2 is draining'
+  expect(healthOf(as('draining'))).toEqual({ isWell: true, says })
+  expect(eventsBetween(as('active'), as('draining'))).toEqual(['n2 is draining'])
+  expect(eventsBetween(as('draining'), as('active'))).toEqual(['n2 is active'])
+  expect(eventsBetween(before, as('active'))).toEqual([])
+})

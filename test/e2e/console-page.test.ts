@@ -75,6 +75,14 @@ describe.runIf(hasBrowser)('the console, with answers in place of a cluster', ()
     expect(said).toContain('Suspend ben (usrB): Done.')
   })
 
+  test('shows a node that is ready as draining, if it is', async () => {
+    const vitals = { ready: true, reasons: [], upMs: 1, requests: { bounds: [], counts: [0] } }
+    const nodes = [{ name: 'n1', state: 'draining', vitals }]
+    await page.route('**/v1/vitals', (route) => route.fulfill({ json: { nodes } }))
+    await page.locator('#health', { hasText: 'is well' }).waitFor()
+    expect(await page.locator('#nodes td').nth(2).innerText()).toBe('draining')
+  })
+
   test('shows the id of each user, which a name may imitate', async () => {
     const first = await page.locator('#found td:first-child').allInnerTexts()
     expect(first).toEqual(['usrA', 'usrB', 'usrC', 'usrG'])

@@ -102,7 +102,7 @@ function drawNodes({ nodes, ring }, names, rates) {
     'Up',
     'Version',
   ]
-  const body = nodes.map(({ name, role = 'data', vitals: it }) => {
+  const body = nodes.map(({ name, role = 'data', state = 'active', vitals: it }) => {
     const rate = rates.get(name)
     const label = element(
       'span',
@@ -119,7 +119,7 @@ function drawNodes({ nodes, ring }, names, rates) {
       label,
       role,
       it.ready
-        ? (it.reasons[0] ?? 'ready')
+        ? (it.reasons[0] ?? (state === 'active' ? 'ready' : state))
         : element('span', { class: 'bad' }, it.reasons.join('; ')),
       leads(name),
       it.sessions,

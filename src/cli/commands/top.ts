@@ -68,9 +68,10 @@ function figures(before: Look, now: Look): object {
     ...healthOf(now),
     busiest: busiestOf(now, maxBusy),
     waitedS: { p50: percentile(waited, 0.5), p99: percentile(waited, 0.99) },
-    nodes: now.nodes.map(({ name, role = 'data', vitals }) => ({
+    nodes: now.nodes.map(({ name, role = 'data', state, vitals }) => ({
       name,
       role,
+      state,
       leads: leadsOf(now, name),
       rates: ratesOf(name, before, now),
       vitals,
