@@ -75,6 +75,15 @@ describe.runIf(hasBrowser)('the console, with answers in place of a cluster', ()
     expect(said).toContain('Suspend ben (usrB): Done.')
   })
 
+  test('makes up no number and no date for a group that cannot be read', async () => {
+    await page.getByRole('button', { name: 'Groups' }).click()
+    const found = [{ topic: 'grpA', name: '', channel: false, seq: -1, touched: 0 }]
+    await (await until('the question', () => held[0])).fulfill({ json: { found, next: null } })
+    await row('grpA').waitFor()
+    const cells = await row('grpA').locator('td').allInnerTexts()
+    expect(cells).toEqual(['grpA', 'grpA', 'cannot be read', '–', '–', 'Delete'])
+  })
+
   test('shows a node that is ready as draining, if it is', async () => {
     const vitals = { ready: true, reasons: [], upMs: 1, requests: { bounds: [], counts: [0] } }
     const nodes = [{ name: 'n1', state: 'draining', vitals }]

@@ -13,6 +13,8 @@ let view = 'users'
 
 /** Rows that are shown. More are found by a part of their name. */
 const enough = 100
+/** The last number of a group with a row that cannot be parsed. */
+const unknownSeq = -1
 
 /** What each view shows: the heads and rows of its table, and a remark. */
 const views = {
@@ -33,9 +35,9 @@ const views = {
     const body = page.found.map((it) => [
       clipped(it.name || it.topic),
       it.topic,
-      it.channel ? 'channel' : 'group',
-      it.seq,
-      date(it.touched),
+      ...(it.seq === unknownSeq
+        ? [element('span', { class: 'bad' }, 'cannot be read'), '–', '–']
+        : [it.channel ? 'channel' : 'group', it.seq, date(it.touched)]),
       // The id comes first: anybody may choose any name.
       act(
         'Delete',
