@@ -75,6 +75,21 @@ describe.runIf(hasBrowser)('the console, with answers in place of a cluster', ()
     expect(said).toContain('Suspend ben (usrB): Done.')
   })
 
+  test('keeps a new password through other changes and views, until it is hidden', async () => {
+    page.on('dialog', (dialog) => void dialog.accept())
+    const said = () => page.locator('#outcome').innerText()
+    await click('ann', 'New password')
+    await (await until('it', () => held[0])).fulfill({ json: { login: 'ann', password: 'p4ss' } })
+    await page.getByText('p4ss').waitFor()
+    await click('ben', 'Suspend')
+    await (await until('it', () => held[1])).fulfill({ json: { changed: true } })
+    await page.getByText('Done.').waitFor()
+    await page.getByRole('button', { name: 'Reports' }).click()
+    expect(await said()).toContain('p4ss')
+    await page.getByRole('button', { name: 'Hide' }).click()
+    expect(await said()).toBe('')
+  })
+
   test('makes up no number and no date for a group that cannot be read', async () => {
     await page.getByRole('button', { name: 'Groups' }).click()
     const found = [{ topic: 'grpA', name: '', channel: false, seq: -1, touched: 0 }]

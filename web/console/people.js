@@ -110,18 +110,25 @@ function act(title, whom, method, path, question) {
   button.addEventListener('click', async () => {
     if (!confirm(question)) return
     button.disabled = true
-    outcome.textContent = ''
-    const says = await api(path, { method }).then(doneText, (error) => error.message)
-    outcome.append(element('div', {}, `${title} ${whom}: ${says}`))
+    clearOutcome()
+    const says = await api(path, { method }).then(done, (error) => [error.message])
+    outcome.append(element('div', {}, `${title} ${whom}: `, ...says))
     outcome.focus() // that brings it into view, and the button is about to go
     await show() // also after a refusal: another administrator may have been quicker
   })
   return button
 }
 
-function doneText({ login, password, changed }) {
-  if (password !== undefined) return `The password of ${login}, shown only now: ${password}`
-  return changed === false ? 'It was so already.' : 'Done.'
+function done({ login, password, changed }) {
+  if (password === undefined) return [changed === false ? 'It was so already.' : 'Done.']
+  const hide = element('button', { type: 'button' }, 'Hide')
+  hide.addEventListener('click', () => hide.parentElement.remove())
+  return [`The password of ${login}, shown only now: ${password} `, hide]
+}
+
+/** A line with a password stays until its own button hides it. */
+function clearOutcome() {
+  for (const line of [...outcome.children]) if (!line.querySelector('button')) line.remove()
 }
 
 /** A later question ends the one before, which may have many pages to go. Its answer is not shown. */
@@ -156,7 +163,7 @@ function showAnew() {
 
 function openView(name) {
   view = name
-  outcome.textContent = ''
+  clearOutcome()
   showAnew()
 }
 
