@@ -348,10 +348,12 @@ export class FlotillaClient {
     const answer = await new Promise<RequestAnswer>((resolve) =>
       this.#session.request(verb, body, options, resolve),
     )
-    // The topic is being attached again, so this refusal passes by itself.
     const { topic = '' } = body as { topic?: string }
-    const isEarly = answer.outcome.text === 'must attach first' && !this.#isLoose(topic)
-    return isEarly ? { ...answer, outcome: notSent('not attached yet') } : answer
+    const [reader] = this.#feeds.of(topic)
+    if (answer.outcome.text !== 'must attach first' || !reader) return answer
+    // A deleted topic detaches without a word. The next attach ends this refusal, or the subscription.
+    if (reader.isAttached) this.#feeds.attachAgain(topic)
+    return { ...answer, outcome: notSent('not attached yet') }
   }
 
   /** Drops the connection as if it had broken, and connects again at once. */

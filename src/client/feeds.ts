@@ -73,6 +73,8 @@ export class Feeds {
     if (meta !== undefined) this.#takeMeta(meta)
     if (info !== undefined) for (const { handlers } of this.of(info.topic)) handlers.info?.(info)
     if (pres === undefined) return
+    // A deleted topic tells only `me`. The notice may be old, so an attach decides.
+    if (pres.what === 'gone') this.attachAgain(pres.src!)
     for (const subscription of this.of(pres.topic)) {
       subscription.handlers.pres?.(pres)
       if (pres.what === 'term') this.#detachedByServer(subscription)

@@ -192,3 +192,17 @@ test('a list leaves out what its client has deleted, although the node could not
   expect(await client.del(topic, 'msg', { delseq: [{ low: 1 }] })).toMatchObject({ kind: 'ok' })
   await vi.waitFor(() => expect(shown()).toEqual(['b']), 10_000)
 })
+
+test.for(['hears of it on me', 'publishes'])(
+  'a subscription ends when somebody else has deleted its group, and its client %s',
+  async (how) => {
+    const [ann, bob] = [await person(), await person()]
+    const { topic } = (await ann.client.createGroup({ fn: 'short-lived' })).subscription!
+    if (how !== 'publishes') await bob.client.subscribe('me')
+    const { next } = await read(bob.client, topic)
+    await ann.client.del(topic, 'topic', { hard: true })
+    if (how === 'publishes')
+      expect(await new Publisher(bob.client).publish(topic, 'late')).toMatchObject({ code: 409 })
+    expect(await next).toMatchObject({ kind: 'fail', code: 403 })
+  },
+)
