@@ -81,7 +81,11 @@ const routes: readonly Route[] = [
   ],
   ['GET', '/v1/users', (to, it) => find(to, 'users', it)],
   ['GET', '/v1/users/:who', (to, { params }) => to.account(who(params))],
-  ['GET', '/v1/users/:who/scheduled', (to, { params, by }) => to.scheduled(who(params), by)],
+  [
+    'GET',
+    '/v1/users/:who/scheduled',
+    (to, it) => to.scheduled(who(it.params), it.by, it.query['after']),
+  ],
   [
     'GET',
     '/v1/users/:who/private/:topic',

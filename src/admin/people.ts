@@ -11,11 +11,11 @@ import type { AuditEntry } from '../chat/audit.ts'
 import type { AuthLevel, UserCard } from '../chat/command.ts'
 import { isProducerId } from '../chat/producers.ts'
 import { seenScheduled } from '../chat/scheduled.ts'
-import type { SeenScheduled } from '../chat/scheduled.ts'
+import type { SeenScheduledPage } from '../chat/scheduled.ts'
 import { newUserDefaults } from '../chat/rights.ts'
 import { normalName } from '../chat/spelling.ts'
 import { hasText } from '../edge/inspection.ts'
-import { scheduledOf } from '../edge/scheduled.ts'
+import { scheduledPage } from '../edge/scheduled.ts'
 import type { Inspection } from '../edge/inspection.ts'
 import { Unanswered } from '../edge/topics.ts'
 import type { Topics } from '../edge/topics.ts'
@@ -318,21 +318,31 @@ export class People {
     return { ok: true, value: { messages: messages.map((it) => seenMessage(topic, it)), next } }
   }
 
-  /** What a user has written to be sent later, in all topics. That stands in the audit log first, too. */
-  async scheduled(who: string, by: string): Promise<AdminAnswer<readonly SeenScheduled[]>> {
+  /**
+   * What a user has written to be sent later, in the topics behind `after`. That stands in the audit log first, too. Who gives
+   * no `after` knows no pages, as commands up to 0.3.34, and gets all or a refusal.
+   */
+  async scheduled(
+    who: string,
+    by: string,
+    after?: string,
+  ): Promise<AdminAnswer<SeenScheduledPage | SeenScheduledPage['messages']>> {
     const user = await this.#find(who)
     if (!user.ok) return user
     const from = user.value
     const noted = await this.#note(by, 'read messages', from, 'scheduled')
     if (noted !== null) return noted
-    const found = await scheduledOf(this.#deps.topics, from)
+    const found = await scheduledPage(this.#deps.topics, from, after ?? '')
     if (found instanceof Unanswered)
       return refusalOfUnanswered(found.why, `${from} or one of their topics`)
-    const value = found.messages.map((it) => ({
+    const messages = found.messages.map((it) => ({
       ...seenScheduled(it.topic, { ...it, from }),
       ...asWritten(it),
     }))
-    return { ok: true, value }
+    if (after !== undefined) return { ok: true, value: { messages, next: found.next } }
+    if (found.next === null) return { ok: true, value: messages }
+    const cure = 'upgrade this command, or ask for pages with ?after='
+    return refusalOf('bad-request', `${from} has scheduled too much for one answer; ${cure}`)
   }
 
   /** `month`: `2026-12`; '': this one. Newest first: those `below` a number, or with 0 behind the first `skip`. */

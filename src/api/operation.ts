@@ -2,6 +2,7 @@ import type { AppKey, AppScope } from '../chat/app-keys.ts'
 import type { Json } from '../chat/command.ts'
 import type { IdempotencyKey } from '../chat/sent-keys.ts'
 import type { Hub } from '../edge/hub.ts'
+import type { ScheduledLists } from '../edge/scheduled.ts'
 import type { Topics } from '../edge/topics.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { MemoryShare } from '../limits.ts'
@@ -22,6 +23,7 @@ export interface Api {
   readonly sessions: ClusterSessions
   /** Of all answers with messages, while they are read and until their programs have taken them. */
   readonly answerMemory: MemoryShare
+  readonly scheduledLists: ScheduledLists
   readonly mint: IdSource
   readonly tokens: TokenMint
   readonly clock: Clock

@@ -1,10 +1,14 @@
-import { scheduledOf, scheduledText } from '../edge/scheduled.ts'
+import { maxScheduledBytes } from '../chat/scheduled.ts'
+import { scheduledText } from '../edge/scheduled.ts'
 import { Unanswered } from '../edge/topics.ts'
 import { maxResultBytes } from './acting.ts'
 import { topicFor } from './named-topics.ts'
 import { anyJson, JsonText, maybe, operation, topicText, userText } from './operation.ts'
 import type { Operation } from './operation.ts'
 import { Problem } from './problem.ts'
+
+/** Lists of scheduled messages that a node makes for programs at the same time. Above: they wait, and users take turns. */
+export const maxApiLists = 8
 
 const list = operation({
   method: 'GET',
@@ -31,7 +35,10 @@ const list = operation({
   },
   async run(api, { app, params }) {
     const { uid } = await api.accounts.lookingAfter(app, params['user'] ?? '')
-    const found = await scheduledOf(api.hub, uid, undefined, { maxBytes: maxResultBytes })
+    // Each place may have an equal part of what is free, and always all of one topic.
+    const part = (): number => api.answerMemory.freeBytes / maxApiLists
+    const maxBytes = (): number => Math.min(maxResultBytes, Math.max(maxScheduledBytes, part()))
+    const found = await api.scheduledLists.inAll(api.hub, uid, { maxBytes })
     if (found instanceof Unanswered) throw new Problem(found.why)
     const texts = found.messages.map((it) => scheduledText(it, it.topic))
     return new JsonText(`{"messages":[${texts.join(',')}]${found.isCut ? ',"more":true' : ''}}`)

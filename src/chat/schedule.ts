@@ -32,8 +32,10 @@ export function answerSchedule(s: TopicState, ask: ScheduleRequest, env: Env): E
       return respond(schedule(s, ask, env))
     case 'scheduled-before':
       return respond(scheduledBefore(s, ask.idempotencyKey))
-    case 'scheduled':
-      return respond(s.rare.scheduled.of(ask.uid))
+    case 'scheduled': {
+      const isMore = s.rare.scheduled.sizeOf(ask.uid).bytes > (ask.maxBytes ?? Infinity)
+      return respond(isMore ? 'more' : s.rare.scheduled.of(ask.uid))
+    }
     case 'unschedule': {
       const gone = s.rare.scheduled.take(ask.uid, ask.id)
       for (const it of gone) {

@@ -30,8 +30,8 @@ export type ScheduleRequest =
   | ({ readonly kind: 'schedule'; readonly uid: UserId } & NewScheduled & OfSession)
   /** Was that done before? → CtrlPart: the answer for a repetition | null */
   | { readonly kind: 'scheduled-before'; readonly idempotencyKey: IdempotencyKey }
-  /** → ScheduledMessage[]: those of this user, the next one first */
-  | ({ readonly kind: 'scheduled'; readonly uid: UserId } & OfSession)
+  /** → ScheduledAnswer, or 'more' if they have more than `maxBytes`. Owners up to 0.3.34 give them all the same. */
+  | ({ readonly kind: 'scheduled'; readonly uid: UserId; readonly maxBytes?: number } & OfSession)
   /** Deletes one, or all of this user. `admin`: who does it for them, for the audit log. → boolean: there was one */
   | ({
       readonly kind: 'unschedule'
@@ -47,7 +47,10 @@ export interface OfSession {
   readonly sentBy?: { readonly uid: UserId; readonly serial: number; readonly sid: SessionId }
 }
 
-export type ScheduleResponse = CtrlPart | readonly ScheduledMessage[] | SentScheduled
+/** Those of a user, the next one first. */
+export type ScheduledAnswer = readonly ScheduledMessage[] | CtrlPart | null
+
+export type ScheduleResponse = ScheduledAnswer | SentScheduled
 
 export interface NewScheduled {
   /** When it is to be sent, ms. */
@@ -284,6 +287,12 @@ export interface SeenScheduled {
   readonly content: unknown
   /** Why it was not sent. Missing: its time has not come. */
   readonly unsent?: string
+}
+
+export interface SeenScheduledPage {
+  readonly messages: readonly SeenScheduled[]
+  /** The `after` of the next page. Null: there is none. */
+  readonly next: string | null
 }
 
 export function seenScheduled(

@@ -3,6 +3,8 @@ import { ApiServer } from '../api/api-server.ts'
 import type { ClusterSessions } from '../api/cluster-sessions.ts'
 import { splitAddress } from '../config/address.ts'
 import { pushApi } from '../goim/push-api.ts'
+import { maxApiLists } from '../api/scheduled-operations.ts'
+import { ScheduledLists } from '../edge/scheduled.ts'
 import { MemoryShare } from '../limits.ts'
 import { hashPassword } from '../session/password.ts'
 import { TokenMint } from '../session/token.ts'
@@ -36,6 +38,7 @@ export function apiServerOf(
       accounts: new Accounts(hub),
       sessions,
       answerMemory: new MemoryShare(deps.node.shares.sendQueueBytes, held),
+      scheduledLists: new ScheduledLists(maxApiLists, timers),
       mint: deps.mint,
       tokens: new TokenMint((nowMs) => secrets.tokenKeys(nowMs)),
       clock,

@@ -2,8 +2,8 @@ import type { Socket } from 'node:net'
 import type { SessionId } from '../chat/command.ts'
 import type { CertificateSource, Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { Topics } from '../edge/topics.ts'
-import { maxScheduledLists } from '../edge/scheduled.ts'
-import { FairQueue, MemoryShare, waitWhile } from '../limits.ts'
+import { maxScheduledLists, ScheduledLists } from '../edge/scheduled.ts'
+import { MemoryShare, waitWhile } from '../limits.ts'
 import { ActedFor } from './acted-for.ts'
 import { AddressGate } from './address-gate.ts'
 import { RequestMemory } from './address-shares.ts'
@@ -147,7 +147,7 @@ export class ClientServer {
       signUp: new SignUpPolicy(options, deps.topics, limits('accounts')),
       contacts: new AddressGate(options.contactsPerUser, 3_600, limits('contacts')),
       actedFor: new ActedFor(),
-      scheduledLists: new FairQueue(maxScheduledLists, metrics.scheduledLists),
+      scheduledLists: new ScheduledLists(maxScheduledLists, deps.timers, metrics.scheduledLists),
       owed,
       requestMemory: new RequestMemory(
         new MemoryShare(options.allRequestsBytes, metrics.requestBytes),

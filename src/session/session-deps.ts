@@ -1,8 +1,8 @@
 import { BrokenInvariant } from '../assert.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { FairQueue } from '../limits.ts'
 import type { Clock, Logger, Timers } from '../ports.ts'
+import type { ScheduledLists } from '../edge/scheduled.ts'
 import type { Topics } from '../edge/topics.ts'
 import type { ActedFor } from './acted-for.ts'
 import type { AddressGate } from './address-gate.ts'
@@ -51,8 +51,7 @@ export interface SessionDeps {
   /** How many others each user may approach. */
   readonly contacts: AddressGate
   readonly actedFor: ActedFor
-  /** Lists of what users have scheduled. Each may hold some MiB while it is made. */
-  readonly scheduledLists: FairQueue<UserId>
+  readonly scheduledLists: ScheduledLists
   readonly owed: Owed
   /** Requests that have begun or wait. */
   readonly requestMemory: RequestMemory

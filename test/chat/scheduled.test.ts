@@ -292,3 +292,12 @@ test('the key of a message that waits is refused for another message', () => {
   w.now += 10 * minute
   expect(due(w)).toEqual({ sent: 1, unsent: 0, expired: 0 })
 })
+
+test('a topic only says that there is more, if it has more of the user than is asked for', () => {
+  const w = group()
+  later(w, ben, 'x'.repeat(1_000), 10)
+  const within = (uid: UserId, maxBytes: number) =>
+    w.ask(team, { kind: 'scheduled', uid, maxBytes })
+  expect([within(ben, 1_000), within(anna, 1_000)]).toEqual(['more', []])
+  expect(within(ben, 2_000)).toEqual(listed(w, ben))
+})

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { refusalOf } from '../../src/admin/admin-refusals.ts'
+import { People } from '../../src/admin/people.ts'
 import { PrivateNotes } from '../../src/admin/private-notes.ts'
 import { program } from '../../src/cli/program.ts'
 import { adminWords, api, folder, inApp, withOwnNode } from '../import/import-node.ts'
@@ -37,4 +38,24 @@ test('an export that lacks the contacts, because they cannot be read, is written
   const exported = program(['users', 'export', 'shop:8', '--out', out, ...adminWords()])
   await expect(exported.parseAsync()).rejects.toThrow(/is written, but .*contacts.* cannot be read/)
   expect(gunzipSync(readFileSync(out)).toString()).toContain('"kind":"account"')
+})
+
+test('an export fetches scheduled messages page by page, and an older command is told to upgrade', async () => {
+  const { user } = (await api.post('/v1/users', { externalId: 'shop:9' })).body
+  const sendAt = new Date(Date.now() + 86_400_000).toISOString()
+  const message = { from: user, content: 'x'.repeat(100_000), sendAt }
+  const fill = async (): Promise<void> => {
+    const { topic } = (await api.post('/v1/groups', { owner: user })).body
+    for (let n = 0; n < 3; n++) await api.post(`/v1/topics/${topic}/messages`, message)
+  }
+  await Promise.all(Array.from({ length: 18 }, fill))
+  const pages = vi.spyOn(People.prototype, 'scheduled')
+  onTestFinished(() => pages.mockRestore())
+  const out = join(folder, 'scheduled.gz')
+  await program(['users', 'export', user, '--out', out, ...adminWords()]).parseAsync()
+  const text = gunzipSync(readFileSync(out)).toString()
+  expect(text.match(/"kind":"scheduled"/g)).toHaveLength(54)
+  expect(pages).toHaveBeenCalledTimes(2)
+  const whole = await (pages.mock.contexts[0] as People).scheduled(user, 'test')
+  expect(JSON.stringify(whole).slice(0, 500)).toContain('upgrade this command')
 })

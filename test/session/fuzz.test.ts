@@ -1,4 +1,5 @@
-import { FairQueue, MemoryShare } from '../../src/limits.ts'
+import { MemoryShare } from '../../src/limits.ts'
+import { maxScheduledLists, ScheduledLists } from '../../src/edge/scheduled.ts'
 import { ActedFor } from '../../src/session/acted-for.ts'
 import { AddressGate } from '../../src/session/address-gate.ts'
 import { RequestMemory } from '../../src/session/address-shares.ts'
@@ -66,7 +67,7 @@ class Bench {
       contacts: new AddressGate(0),
       newConnections: { paidBy() {}, requestedBy() {} },
       actedFor: new ActedFor(),
-      scheduledLists: new FairQueue(1, metrics.scheduledLists),
+      scheduledLists: new ScheduledLists(maxScheduledLists, timers),
       owed: new Owed(metrics),
       codes: null,
       providers: null,

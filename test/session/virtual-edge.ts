@@ -1,8 +1,9 @@
+import { maxScheduledLists, ScheduledLists } from '../../src/edge/scheduled.ts'
 import { ActedFor } from '../../src/session/acted-for.ts'
 import { AddressGate } from '../../src/session/address-gate.ts'
 import { websocketEncodings } from '../../src/session/websocket.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
-import { FairQueue, MemoryShare } from '../../src/limits.ts'
+import { MemoryShare } from '../../src/limits.ts'
 import { RequestMemory } from '../../src/session/address-shares.ts'
 import type { Metrics } from '../../src/ports.ts'
 import { silentLogger } from '../../src/ports.ts'
@@ -102,7 +103,7 @@ export class VirtualEdge {
       contacts: new AddressGate(0),
       newConnections: { paidBy() {}, requestedBy() {} },
       actedFor: new ActedFor(),
-      scheduledLists: new FairQueue(1, metrics.scheduledLists),
+      scheduledLists: new ScheduledLists(maxScheduledLists, node.timers),
       owed: new Owed(metrics),
       requestMemory: new RequestMemory(new MemoryShare(Infinity, metrics.requestBytes)),
       codes: null,

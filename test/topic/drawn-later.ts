@@ -4,7 +4,7 @@ import type { MeRow } from '../../src/chat/ask.ts'
 import type { Command, Json, PubCommand, UserCard } from '../../src/chat/command.ts'
 import { clearMark } from '../../src/chat/json-merge.ts'
 import type { ScheduledMessage } from '../../src/chat/scheduled.ts'
-import { scheduledOf } from '../../src/edge/scheduled.ts'
+import { ScheduledLists } from '../../src/edge/scheduled.ts'
 import type { ScheduledList } from '../../src/edge/scheduled.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
 import { grpTopic, kindOf, p2pName } from '../../src/ids/topic-name.ts'
@@ -240,7 +240,9 @@ class Later implements Story {
     const waiting: ScheduledMessage[] = []
     for (const uid of this.#uids) {
       const isAlive = living.some((it) => it.uid === uid)
-      const list = scheduledOf(this.#world.node(1).hub, uid, isAlive ? undefined : this.#topic)
+      const { hub, timers } = this.#world.node(1)
+      const [lists, all] = [new ScheduledLists(1, timers), { maxBytes: () => Infinity }]
+      const list = isAlive ? lists.inAll(hub, uid, all) : lists.inTopic(hub, uid, this.#topic, all)
       await pass(this.#world, 0)
       const { messages } = (await list) as ScheduledList
       if (!isAlive && messages.length > 0) found.push(`messages wait of ${uid}, who is deleted`)

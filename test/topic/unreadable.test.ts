@@ -5,7 +5,7 @@ import { listOperations } from '../../src/api/list-operations.ts'
 import { userOperations } from '../../src/api/user-operations.ts'
 import { numberKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
-import { scheduledOf } from '../../src/edge/scheduled.ts'
+import { ScheduledLists } from '../../src/edge/scheduled.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import { fndTopic, grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
@@ -106,7 +106,8 @@ test('the list of scheduled messages has those of the other topics; who asks tha
   const message = { at: world.time.now() + 60_000, head: null, content: '"later"', idempotencyKey }
   void hub.order(good, { kind: 'schedule', uid: anna, ...message })
   await world.settle()
-  const lists = Promise.all([scheduledOf(hub, anna), scheduledOf(hub, anna, bad)])
+  const [maker, all] = [new ScheduledLists(1, world.time), { maxBytes: () => Infinity }]
+  const lists = Promise.all([maker.inAll(hub, anna, all), maker.inTopic(hub, anna, bad, all)])
   await world.settle()
   expect(await lists).toMatchObject([{ messages: [{ topic: good }] }, { why: 'internal' }])
 })

@@ -7,7 +7,7 @@ import type { CommandModule, Options } from 'yargs'
 import type { Changed, FoundPage, NewPassword } from '../../admin/people.ts'
 import type { PrivateNote } from '../../admin/private-notes.ts'
 import type { AccountFacts, FoundAccount } from '../../chat/admin-views.ts'
-import type { SeenScheduled } from '../../chat/scheduled.ts'
+import type { SeenScheduled, SeenScheduledPage } from '../../chat/scheduled.ts'
 import { fndTopic } from '../../ids/topic-name.ts'
 import { syncName } from '../../store/sync-path.ts'
 import { writeKeptNumbers } from '../../wire/exact-numbers.ts'
@@ -236,10 +236,7 @@ const exportCommand: CommandModule<object, PeopleArguments & { who: string; out?
     let lacksContacts = false
     await writeZipped(file, async (write) => {
       await write({ kind: 'account', ...account })
-      const waiting = await askPeople(where, (admin) =>
-        admin.people<readonly SeenScheduled[]>('GET', ['users', account.uid, 'scheduled']),
-      )
-      for (const message of waiting) await write(message)
+      for await (const message of scheduledBy(account.uid, where)) await write(message)
       for (const topic of ['fnd', ...account.topics]) {
         // Any other topic that cannot be read is found again below.
         const note = await lookAt<PrivateNote>(where, ['users', account.uid, 'private', topic])
@@ -265,6 +262,20 @@ const exportCommand: CommandModule<object, PeopleArguments & { who: string; out?
     say(`${file} has the account of ${account.login || account.uid} and ${messages} messages`)
     say(notExported)
   },
+}
+
+async function* scheduledBy(uid: string, where: Whereabouts): AsyncGenerator<SeenScheduled> {
+  for (let after: string | null = ''; after !== null;) {
+    const query: { after: string } = { after }
+    const page = await askPeople(where, (admin) =>
+      admin.people<SeenScheduledPage | SeenScheduled[]>('GET', ['users', uid, 'scheduled'], {
+        query,
+      }),
+    )
+    if (Array.isArray(page)) return yield* page // nodes up to 0.3.34 give all at once
+    yield* page.messages
+    after = page.next
+  }
 }
 
 export const usersCommand: CommandModule = {

@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib'
 import type { PubCommand } from '../../chat/command.ts'
 import { isProducerId } from '../../chat/producers.ts'
 import { loginBehind } from '../../edge/addressee.ts'
-import { maxListBytes, scheduledOf, scheduledText } from '../../edge/scheduled.ts'
+import { maxListBytes, scheduledText } from '../../edge/scheduled.ts'
 import { ServerMessage } from '../../edge/server-message.ts'
 import { timeText } from '../../edge/times.ts'
 import { Unanswered } from '../../edge/topics.ts'
@@ -58,12 +58,13 @@ export async function listScheduled(
   if (!topics.isSure(session.sid)) return refusal('no-owner')
   const inTime = forRequest(session.deps).topics
   const terms = {
-    maxBytes: maxListBytes,
+    maxBytes: () => maxListBytes,
     sentBy: loginBehind(session),
     onRead: (bytes: number) => topics.debts.charge(uid, work.question + bytes * work.byteOut),
   }
-  const only = kindOf(topic) === 'me' ? undefined : topic
-  const found = await scheduledLists.run(uid, () => scheduledOf(inTime, uid, only, terms))
+  const found = await (kindOf(topic) === 'me'
+    ? scheduledLists.inAll(inTime, uid, terms)
+    : scheduledLists.inTopic(inTime, uid, topic, terms))
   if (found instanceof Unanswered) return refusal(found.why)
   const list = found.messages.map((it) => scheduledText(it, clientTopicName(it.topic, uid)))
   const about = JSON.stringify({ id: id ?? undefined, topic: said, code: 200, text: 'ok' })
