@@ -5,6 +5,7 @@ import type { UserCard } from '../chat/command.ts'
 import { parseTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { ownText } from '../limits.ts'
 import { askAgain, isPassing } from '../session/translated-client.ts'
 import type { TranslatedClient } from '../session/translated-client.ts'
 import { askEach } from './accounts.ts'
@@ -14,6 +15,11 @@ import type { KimHistory } from './history.ts'
 import { failed, kimResultOf } from './results.ts'
 import type { KimClientDeps, KimResult } from './results.ts'
 import { flags, statuses, writePacket } from './packets.ts'
+
+/** Characters of a member's name in the details of a group, which hold all members at once. Above: it is cut. */
+const maxAliasLength = 256
+/** The same for the address of their picture. Above: it is left out. */
+const maxAvatarLength = 2_048
 
 /** KIM's commands for groups, as requests about topics. Who may do what is decided there. */
 export class Groups {
@@ -143,7 +149,12 @@ export class Groups {
       accounts.nameOf(uid),
     ])
     const { name, avatar } = shownOf(card?.public)
-    return { account, alias: name, avatar, joinTime: secondsOf(row?.joined ?? 0) }
+    return {
+      account,
+      alias: ownText(name.slice(0, maxAliasLength).replace(/\p{Surrogate}$/u, '')),
+      avatar: avatar.length > maxAvatarLength ? '' : avatar,
+      joinTime: secondsOf(row?.joined ?? 0),
+    }
   }
 
   /** Joins or leaves, or lets somebody else in or out. To be there, or away, already is no error. */

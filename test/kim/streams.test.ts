@@ -104,3 +104,16 @@ test('contents are found by the numbers of an earlier connection, in quiet and i
   const { contents } = decodeBody(bodies.contents, answer.body)!
   expect([contents.map(({ body }) => body), textsOf(joe)]).toEqual([['quiet', 'busy'], ['new']])
 })
+
+test('the details of a group have only the beginning of a very long name, and no very long address', async () => {
+  const kai = await appOf('kai')
+  const shown = {
+    fn: 'k'.repeat(50_000),
+    photo: { ref: `https://a.example/${'p'.repeat(50_000)}` },
+  }
+  await kai.request('set', { topic: 'me', desc: { public: shown } })
+  const groupId = (await kai.createGroup({ fn: 'Lunch' })).subscription!.topic
+  const detail = await (await enter('kai')).ask('chat.group.detail', '', bodies.group, { groupId })
+  const { members } = decodeBody(bodies.groupDetail, detail.body)!
+  expect(members.map(({ alias, avatar }) => [alias.length, avatar.length])).toEqual([[256, 0]])
+})
