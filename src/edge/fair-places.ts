@@ -1,5 +1,5 @@
 import { Shares } from '../limits.ts'
-import type { Gauge } from '../ports.ts'
+import type { Gauge, Timers } from '../ports.ts'
 
 interface Bounds {
   readonly inAll: number
@@ -62,6 +62,14 @@ export class FairPlaces {
       this.#lines.set(who, line.add(end))
       this.#count(1)
     })
+  }
+
+  /** Waits for a place, `ms` at most. */
+  async enterWithin(who: string, ms: number, timers: Timers): Promise<boolean> {
+    if (this.enterNow(who)) return true
+    const late = new AbortController()
+    const cancel = timers.after(ms, () => late.abort())
+    return this.enter(who, late.signal).finally(cancel)
   }
 
   leave(who: string): void {

@@ -114,6 +114,7 @@ export class Hub implements Topics {
       ask,
       askIfReadable,
       clock,
+      timers,
       logger,
       debts,
       pass: (...request) => this.request(...request),

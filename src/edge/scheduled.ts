@@ -70,10 +70,7 @@ export class ScheduledLists {
 
   /** Those in all topics of the user. One that cannot be read is left out (P11). */
   async inAll(topics: Owners, uid: UserId, terms: ListTerms): Promise<ScheduledList | Unanswered> {
-    const late = new AbortController()
-    const cancel = this.#timers.after(limits.requestDeadlineMs, () => late.abort())
-    const hasPlace = await this.#lists.enter(uid, late.signal)
-    cancel()
+    const hasPlace = await this.#lists.enterWithin(uid, limits.requestDeadlineMs, this.#timers)
     if (!hasPlace) return new Unanswered('queue-full')
     try {
       const names = await topicsOf(topics, uid)

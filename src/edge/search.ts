@@ -12,8 +12,9 @@ import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
-import type { Clock, Logger } from '../ports.ts'
+import type { Clock, Logger, Timers } from '../ports.ts'
 import type { AskEntity } from './cards.ts'
+import { FairPlaces } from './fair-places.ts'
 import { ListFrames } from './list-frames.ts'
 import { readableHit } from './phone-apps.ts'
 import type { Addressee } from './render.ts'
@@ -30,6 +31,8 @@ const clear = '\u2421'
 const questionsAtOnce = 64
 /** Rows of one search that are fetched at the same time. Each may hold a picture. */
 const rowsAtOnce = 16
+/** Searches of one user that run at the same time. Each holds its hits and its answer. Above: they wait, until their deadline. */
+const searchesAtOnce = 4
 /** Carriers of a shared tag among which its holder is looked for. If all of them are hidden, there is none. */
 const maxTriedCarriers = 16
 /**
@@ -51,6 +54,7 @@ export interface SearchesDeps {
   /** For the rows of hits: one that cannot be read is left out. */
   readonly askIfReadable: AskEntity
   readonly clock: Clock
+  readonly timers: Timers
   readonly logger: Logger
   readonly debts: WorkDebts
   /** Carries out a request that has nothing of a search in it. */
@@ -67,16 +71,20 @@ export class Searches {
   readonly #ask: AskEntity
   readonly #askIfReadable: AskEntity
   readonly #clock: Clock
+  readonly #timers: Timers
   readonly #logger: Logger
   readonly #debts: WorkDebts
   readonly #hub: Pick<SearchesDeps, 'pass' | 'isAttached'>
   /** By session, while it is attached to `fnd`: one short text each. */
   readonly #texts = new Map<SessionId, string>()
+  /** Users share none: a search keeps its place while it waits for a debt or a lost owner. */
+  readonly #places = new FairPlaces({ inAll: Infinity, forOne: searchesAtOnce })
 
   constructor(deps: SearchesDeps) {
     this.#ask = deps.ask
     this.#askIfReadable = deps.askIfReadable
     this.#clock = deps.clock
+    this.#timers = deps.timers
     this.#logger = deps.logger
     this.#debts = deps.debts
     this.#hub = deps
@@ -129,15 +137,33 @@ export class Searches {
     if (text === undefined) return this.#unreachable(from, to)
     const query = typeof text === 'string' ? this.#read(from, text, parseSearch) : null
     if (query === null) return this.#nothing(from, to, 'sub')
-    const carriers = await this.#carriers(from, query, time)
-    if (carriers === undefined) return this.#unreachable(from, to)
-    const hits = findHits(query, carriers).filter(({ topic }) => topic !== (from.uid as string))
-    const ranked = await this.#ranked(from, rankHits(hits).slice(0, limits.maxListRows), time)
-    const answer = ranked && (await this.#answer(from, ranked, to, time))
+    const hasPlace = await this.#places.enterWithin(
+      from.uid,
+      limits.requestDeadlineMs,
+      this.#timers,
+    )
+    if (!hasPlace) return void from.deliver(errorMessage(to, 'queue-full', this.#clock.now()))
+    const answer = await this.#find(from, query, to, time).finally(() =>
+      this.#places.leave(from.uid),
+    )
     if (answer === undefined) return this.#unreachable(from, to)
     if (answer === null) return this.#nothing(from, to, 'sub')
     this.#debts.charge(from.uid, answer.json.length * work.byteOut)
     from.deliver(answer)
+  }
+
+  /** Null: nothing was found. Undefined if an answer is missing. */
+  async #find(
+    from: Subscriber,
+    query: SearchQuery,
+    to: Addressee,
+    time: SearchTime,
+  ): Promise<ServerMessage | null | undefined> {
+    const carriers = await this.#carriers(from, query, time)
+    if (carriers === undefined) return undefined
+    const hits = findHits(query, carriers).filter(({ topic }) => topic !== (from.uid as string))
+    const ranked = await this.#ranked(from, rankHits(hits).slice(0, limits.maxListRows), time)
+    return ranked && this.#answer(from, ranked, to, time)
   }
 
   /** A long text is sent once, and read again for each short request that follows. */

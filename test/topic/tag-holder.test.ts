@@ -40,6 +40,7 @@ async function holderOf(tag: string, known: Known): Promise<unknown> {
     isAttached: () => true,
     ask: entities(tag, known),
     clock: new VirtualTime(),
+    timers: new VirtualTime(),
     logger: silentLogger,
     debts,
   })
