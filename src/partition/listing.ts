@@ -22,6 +22,7 @@ import { topicFromKey } from '../ids/topic-key.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { ownText } from '../limits.ts'
 import type { PartitionRows } from './partition-rows.ts'
 import {
   accountRange,
@@ -197,7 +198,8 @@ const maxNameLength = 256
 /** What a user or group is called, in the form that the apps use (protocol.md 9.4). */
 function nameIn(shown: Json | undefined): string {
   const name = isObject(shown) ? shown['fn'] : undefined
-  return typeof name === 'string' ? name.slice(0, maxNameLength).replace(/\p{Surrogate}$/u, '') : ''
+  if (typeof name !== 'string') return ''
+  return ownText(name.slice(0, maxNameLength).replace(/\p{Surrogate}$/u, ''))
 }
 
 /** A page of the audit log `name`, which has `count` entries. Newest first. */
