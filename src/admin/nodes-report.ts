@@ -1,10 +1,9 @@
 import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
-import { isSameNodes } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { FileKeepers } from '../meta/file-keepers.ts'
 import type { FileReport } from '../meta/file-keepers.ts'
-import { leadersOf } from '../meta/group-scene.ts'
+import { isInPlace, leadersOf } from '../meta/group-scene.ts'
 import { liveMembers, roleOf } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import type { MemberProgress, NodesReport } from './facts.ts'
@@ -68,7 +67,8 @@ export function nodesReport(
   })
   const lacked = new Set(nodes.flatMap(({ index }) => lackedBy(index)))
   const moving = state.table.partitions.filter(
-    ({ replicas }, at) => lacked.has(at + 1) || !isThere(leaders.get(at + 1)?.group, replicas),
+    ({ replicas }, at) =>
+      lacked.has(at + 1) || !isInPlace(leaders.get(at + 1)?.group.conf, replicas),
   ).length
   return { tableVersion: state.table.version, moving, nodes }
 }
@@ -76,11 +76,4 @@ export function nodesReport(
 /** In the middle of a change both the old and the new members count. */
 function counts({ conf }: LedPartition, node: NodeIndex): boolean {
   return conf.voters.includes(node) || conf.outgoing.includes(node)
-}
-
-function isThere(led: LedPartition | undefined, replicas: readonly NodeIndex[]): boolean {
-  if (led === undefined) return false
-  const { voters, outgoing, learners, learnersNext } = led.conf
-  const isSettled = outgoing.length + learners.length + learnersNext.length === 0
-  return isSettled && isSameNodes(replicas, voters)
 }

@@ -1,4 +1,5 @@
 import type { GroupId } from '../ids/group-id.ts'
+import { isSameNodes } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { isMajority } from '../majority.ts'
 import { liveMembers } from './meta-state.ts'
@@ -66,6 +67,26 @@ export function isInJointPhase(conf: FirstConf): boolean {
 /** True while data is being copied, or while two sets of voters decide together. */
 export function isMoving(conf: FirstConf): boolean {
   return isInJointPhase(conf) || conf.learners.length > 0
+}
+
+/** True if these replicas are the voters of the group, and nobody comes or goes. Without a `conf`, no leader has reported it. */
+export function isInPlace(
+  conf: Omit<FirstConf, 'autoLeave'> | undefined,
+  replicas: readonly NodeIndex[],
+): boolean {
+  if (conf === undefined) return false
+  const { voters, outgoing, learners, learnersNext } = conf
+  const isSettled = outgoing.length + learners.length + learnersNext.length === 0
+  return isSettled && isSameNodes(replicas, voters)
+}
+
+/** How many partitions have other members than the table says, by the reports of their leaders. */
+export function countMoving({ table }: MetaState, reports: Iterable<NodeReport>): number {
+  const leaders = leadersOf(reports)
+  return table.partitions.filter(({ replicas }, at) => {
+    const conf = leaders.get(at + 1)?.group.conf
+    return conf !== undefined && !isInPlace(conf, replicas)
+  }).length
 }
 
 /**

@@ -7,6 +7,7 @@ import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { isSameNodes, noNode } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { countMoving } from '../meta/group-scene.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { memberAt } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
@@ -87,7 +88,7 @@ export class PlacementLink {
       ),
       moving: metrics.gauge(
         'placement_moving_partitions',
-        'Partitions whose members are not what the table says, as last reported',
+        'Partitions whose members are not what the table says, as last reported; 0 if this node does not lead meta',
       ),
     }
     deps.meta.removals.judgeBy(
@@ -159,6 +160,7 @@ export class PlacementLink {
     const group = replicas.get(metaGroup)
     if (group?.isLeader !== true) {
       this.#leads = null
+      this.#meters.moving.set(0)
       return
     }
     if (this.#leads?.term !== group.term)
@@ -216,7 +218,7 @@ export class PlacementLink {
       if (node === self) for (const order of list) this.#carryOut(order)
       else this.#deps.post(node, [peerKinds.orders, packr.pack(list)])
     }
-    this.#meters.moving.set(new Set(orders.map((it) => it.group)).size)
+    this.#meters.moving.set(countMoving(state, reports.values()))
   }
 
   #carryOut(order: Order): void {

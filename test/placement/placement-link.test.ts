@@ -11,6 +11,7 @@ import { peerKinds } from '../../src/wire/peer-kinds.ts'
 import { HandRaft } from '../meta/hand-raft.ts'
 import { frozenState } from '../meta/seeds.ts'
 import { conf, viewOf } from '../meta/view-of.ts'
+import { Seen } from '../peer/surroundings.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 test('a node reports what is new, also after a while in which nothing happened', () => {
@@ -142,7 +143,8 @@ test('a removal is judged by what the groups of this node are now, not at its la
 /** Node 1 of four has just begun to lead meta. Node 2 leads the partitions, of which some should move to node 4. */
 async function newLeader() {
   const time = new VirtualTime()
-  const ports = { clock: time, timers: time, metrics: noMetrics }
+  const metrics = new Seen()
+  const ports = { clock: time, timers: time, metrics }
   const before = frozenState(4)
   const partitions = before.table.partitions.map(() => ({ replicas: [1, 2, 3] }))
   const table = { version: 1, partitions }
@@ -188,8 +190,24 @@ async function newLeader() {
   const ordersIn = (ms: number): number => ((orders = 0), time.advance(ms), orders)
   const remove = () =>
     meta.accept({ kind: 'remove-member', index: 4, expect: 'active', force: true })
-  return { raft, commit, ordersIn, remove }
+  return { raft, commit, ordersIn, remove, seed, metrics }
 }
+
+test('the leader of meta counts the partitions that wait for their turn to move, too', async () => {
+  const { ordersIn, seed, metrics } = await newLeader()
+  ordersIn(2_000)
+  const toMove = seed.table.partitions.filter(({ replicas }) => replicas.includes(4))
+  expect(metrics.values.get('placement_moving_partitions')).toBe(toMove.length)
+})
+
+test('a former leader of meta counts no partitions that move', async () => {
+  const { raft, ordersIn, metrics } = await newLeader()
+  ordersIn(2_000)
+  expect(metrics.values.get('placement_moving_partitions')).toBeGreaterThan(0)
+  raft.isLeader = false
+  ordersIn(1_000)
+  expect(metrics.values.get('placement_moving_partitions')).toBe(0)
+})
 
 test('a new leader of meta removes no node before all have had the time to report to it', async () => {
   const { raft, commit, ordersIn, remove } = await newLeader()
