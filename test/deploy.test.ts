@@ -207,6 +207,18 @@ test.for(['prometheus/alerts.yml', 'grafana/flotilla.json'])(
   },
 )
 
+test('a figure on the board is of now, and has colours of its own', () => {
+  const { panels } = JSON.parse(read('grafana/flotilla.json'))
+  const figures = panels.filter((panel: any) => panel.type === 'stat')
+  expect(figures).not.toEqual([])
+  for (const { title, targets, fieldConfig } of figures) {
+    // Of a range it would show the last value, also when all nodes have been dead for long.
+    expect(targets[0].instant, title).toBe(true)
+    // Without them Grafana shows all below 80 in green, and the rest in red.
+    expect(fieldConfig.defaults.thresholds, title).toBeDefined()
+  }
+})
+
 test('Caddy gives up an idle connection before the node does, or a request on it may get 502', () => {
   const page = readFileSync(join(root, 'docs/operating/tls-and-proxies.md'), 'utf8')
   const seconds = Number(/^ +keepalive (\d+)s$/m.exec(page)?.[1])
