@@ -23,7 +23,7 @@ tests:
           - exp_labels: { severity: warning, job: flotilla, instance: 'n1:6063' }
             exp_annotations:
               summary: n1:6063 does not answer
-              cure: The others have taken over its partitions. Start it again with the same data folder; if its disk is lost, docs/operating/changing-the-cluster.md has the way.
+              cure: Start it again with the same data folder; if its disk is lost, docs/operating/dead-machine.md has the way. If you have removed it, take it out of the targets of Prometheus.
       - eval_time: 5m30s # an election took less than 30 s
         alertname: FlotillaPartitionsWithoutLeader
       - eval_time: 8m
@@ -171,3 +171,95 @@ tests:
             exp_annotations:
               summary: The heap of n1 stays 80% full; when it is full, the node ends
               cure: Restart it with more memory, and half of that as heap (NODE_OPTIONS=--max-old-space-size=MEGABYTES), or add nodes. See "Limits of the machine" in docs/operating/running.md.
+  - interval: 1m
+    name: the last node dies, and with it all metrics that could tell
+    input_series:
+      - { series: 'up{job="flotilla", instance="n1:6063"}', values: 0+0x9 }
+      - { series: 'up{job="flotilla", instance="n2:6063"}', values: 1+0x4 0+0x4 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: FlotillaClusterDown }
+      - eval_time: 7m
+        alertname: FlotillaClusterDown
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: No node answers Prometheus
+              cure: Start the nodes. If they run, look at the network to their admin addresses, and at the name of the job, which must be `flotilla`.
+  - interval: 1m
+    name: the job has another name
+    input_series:
+      - { series: 'up{job="chat", instance="n1:6063"}', values: 1+0x3 }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: FlotillaClusterDown
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: No node answers Prometheus
+              cure: Start the nodes. If they run, look at the network to their admin addresses, and at the name of the job, which must be `flotilla`.
+  - interval: 1m
+    name: one node ends again and again but is never down for long, and another is restarted twice
+    input_series:
+      - { series: 'up{job="flotilla", instance="n1:6063"}', values: 1 0 1 0 1 0 1 0 1 1 }
+      - { series: 'flotilla_process_start_time_seconds{node="n1"}', values: 1 stale 2 stale 3 stale 4 stale 5 5 }
+      - { series: 'flotilla_process_start_time_seconds{node="n2"}', values: 1 1 2 2 2 3+0x4 }
+    alert_rule_test:
+      - { eval_time: 7m, alertname: FlotillaNodeRestarts }
+      - eval_time: 9m
+        alertname: FlotillaNodeRestarts
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: n1 has started 4 times in 15 minutes
+              cure: Its log says why it ended, and docs/operating/exit-codes.md what helps. If the log says nothing, the system may have killed it for lack of memory.
+  - interval: 1m
+    name: a node starts two edges, of which Prometheus hears only later
+    input_series:
+      - { series: 'up{job="flotilla", instance="n1:6063"}', values: 1+0x20 }
+      - { series: 'up{job="flotilla", instance="e1:6063"}', values: _x17 1+0x3 }
+      - { series: 'up{job="flotilla", instance="e2:6063"}', values: _x17 1+0x3 }
+      - { series: 'flotilla_meta_members{node="n1"}', values: 3+0x20 }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: FlotillaNodeNotWatched }
+      - eval_time: 16m
+        alertname: FlotillaNodeNotWatched
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: Prometheus does not read 2 members of the cluster
+              cure: Add their admin addresses to its targets, also those of edges. `flotilla status` names them; see docs/operating/metrics.md.
+      - { eval_time: 18m, alertname: FlotillaNodeNotWatched }
+  - interval: 1m
+    name: hooks fail n1 for good, and n2 now and then
+    input_series:
+      - { series: 'flotilla_hooks_failed_total{node="n1"}', values: 0+1x15 }
+      - { series: 'flotilla_hooks_sent_total{node="n1"}', values: 7+0x15 }
+      - { series: 'flotilla_hooks_undecided_total{node="n1"}', values: 0+1x15 }
+      - { series: 'flotilla_deliveries_lost_total{node="n1"}', values: 0+0x13 1 1 }
+      - { series: 'flotilla_hooks_failed_total{node="n2"}', values: 0+1x15 }
+      - { series: 'flotilla_hooks_sent_total{node="n2"}', values: 0+9x15 }
+      - { series: 'flotilla_hooks_undecided_total{node="n2"}', values: 0 1+0x14 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: FlotillaHookFails }
+      - { eval_time: 9m, alertname: FlotillaEventsLost }
+      - eval_time: 12m
+        alertname: FlotillaHookFails
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: The hook takes no events from n1
+              cure: '`flotilla hooks` says why. The events wait, within delivery-keep-s and delivery-keep-bytes.'
+      - eval_time: 12m
+        alertname: FlotillaHookUndecided
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: n1 keeps getting no answer from the hook that decides about messages
+              cure: Look at that program. Meanwhile such messages are stored unchecked, or refused, as its `onFailure` says.
+      - eval_time: 15m
+        alertname: FlotillaEventsLost
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: n1 has given up events that a hook or push service never took
+              cure: '`flotilla hooks` says which receiver fails, and why. A hook is told what it has missed; see docs/integrating.md.'

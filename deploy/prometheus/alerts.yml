@@ -1,4 +1,5 @@
-# Alert rules for Prometheus. They expect the job of the nodes' admin addresses to be called `flotilla`.
+# Alert rules for Prometheus. They expect the job of the nodes' admin addresses to be called `flotilla`,
+# and to be one cluster, with all its nodes and edges.
 # Check them after a change: promtool check rules alerts.yml && promtool test rules alerts*.test.yml
 groups:
   - name: flotilla
@@ -9,7 +10,27 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} does not answer'
-          cure: The others have taken over its partitions. Start it again with the same data folder; if its disk is lost, docs/operating/changing-the-cluster.md has the way.
+          cure: Start it again with the same data folder; if its disk is lost, docs/operating/dead-machine.md has the way. If you have removed it, take it out of the targets of Prometheus.
+      - alert: FlotillaClusterDown
+        expr: absent(up{job="flotilla"} == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: No node answers Prometheus
+          cure: Start the nodes. If they run, look at the network to their admin addresses, and at the name of the job, which must be `flotilla`.
+      - alert: FlotillaNodeRestarts
+        expr: changes(flotilla_process_start_time_seconds[15m]) > 3
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} has started {{ $value }} times in 15 minutes'
+          cure: Its log says why it ended, and docs/operating/exit-codes.md what helps. If the log says nothing, the system may have killed it for lack of memory.
+      - alert: FlotillaNodeNotWatched
+        expr: max(flotilla_meta_members) - count(up{job="flotilla"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Prometheus does not read {{ $value }} members of the cluster'
+          cure: Add their admin addresses to its targets, also those of edges. `flotilla status` names them; see docs/operating/metrics.md.
       - alert: FlotillaPartitionsWithoutLeader
         expr: max(flotilla_groups_leaderless) > 0
         for: 30s
@@ -136,6 +157,26 @@ groups:
         annotations:
           summary: '{{ $labels.node }} has found damaged copies of files'
           cure: Check its disk. It replaces them by itself if other nodes have the good bytes; docs/operating/files.md has more.
+      - alert: FlotillaHookFails
+        expr: rate(flotilla_hooks_failed_total[5m]) > 0 and rate(flotilla_hooks_sent_total[5m]) == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The hook takes no events from {{ $labels.node }}'
+          cure: '`flotilla hooks` says why. The events wait, within delivery-keep-s and delivery-keep-bytes.'
+      - alert: FlotillaHookUndecided
+        expr: rate(flotilla_hooks_undecided_total[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} keeps getting no answer from the hook that decides about messages'
+          cure: Look at that program. Meanwhile such messages are stored unchecked, or refused, as its `onFailure` says.
+      - alert: FlotillaEventsLost
+        expr: increase(flotilla_deliveries_lost_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} has given up events that a hook or push service never took'
+          cure: '`flotilla hooks` says which receiver fails, and why. A hook is told what it has missed; see docs/integrating.md.'
       - alert: FlotillaNodeIndexes
         expr: max(flotilla_meta_node_indexes_used) > 768
         labels: { severity: warning }
