@@ -50,6 +50,7 @@ const versions = [
   '0.3.32',
   '0.3.33',
   '0.3.34',
+  '0.3.35',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
