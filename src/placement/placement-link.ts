@@ -248,7 +248,9 @@ export class PlacementLink {
     if (this.#quiet?.facts === text) return this.#quiet
     const report: NodeReport = { ...facts, leads: this.#ledGroups() }
     const bytes = packr.pack(report)
-    if (isCalm) this.#quiet = { facts: text, report, bytes }
+    // A seal wakes its group, which may sleep again before the next turn sees that.
+    if (isCalm && report.leads.every((it) => it.sealed))
+      this.#quiet = { facts: text, report, bytes }
     return { report, bytes }
   }
 

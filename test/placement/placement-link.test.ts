@@ -14,10 +14,11 @@ import { conf, viewOf } from '../meta/view-of.ts'
 import { Seen } from '../peer/surroundings.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
-test('a node reports what is new, also after a while in which nothing happened', () => {
+/** The link of node 1, which leads one group that sleeps. `reports`: what it has sent. */
+function leadingOne() {
   const time = new VirtualTime()
   const config = { voters: [1, 2], outgoing: [], learners: [], learnersNext: [], autoLeave: false }
-  let commit = 5
+  const status = { id: 1, term: 2, config, commit: 5, progress: {}, confPending: false }
   const group = {
     id: 3,
     isLeader: true,
@@ -25,7 +26,7 @@ test('a node reports what is new, also after a while in which nothing happened',
     isMuted: false,
     diskWatch: {},
     log: { conf: null },
-    status: () => ({ id: 1, term: 2, config, commit, progress: {}, confPending: false }),
+    status: () => status,
   }
   const space = { isFull: false }
   const reports: NodeReport[] = []
@@ -49,6 +50,11 @@ test('a node reports what is new, also after a while in which nothing happened',
     metrics: noMetrics,
   }
   const link = new PlacementLink(deps as unknown as PlacementLinkDeps)
+  return { time, status, group, space, reports, link }
+}
+
+test('a node reports what is new, also after a while in which nothing happened', () => {
+  const { time, status, group, space, reports, link } = leadingOne()
   const latest = (): unknown[] => {
     time.advance(1_000)
     const { full, leads } = reports.at(-1)!
@@ -61,7 +67,7 @@ test('a node reports what is new, also after a while in which nothing happened',
   space.isFull = true
   expect(latest()).toEqual([true, [5]])
   group.isQuiescent = false
-  commit = 6
+  status.commit = 6
   expect(latest()).toEqual([true, [6]])
   group.isQuiescent = true
   expect(latest()).toEqual([true, [6]])
@@ -69,6 +75,18 @@ test('a node reports what is new, also after a while in which nothing happened',
   group.isMuted = true
   latest()
   expect(reports.at(-1)?.muted).toEqual([3])
+  link.close()
+})
+
+test('a node reports a seal for which its group woke, and slept again, between two turns', () => {
+  const { time, status, group, reports, link } = leadingOne()
+  const propose = (): object => {
+    status.progress = { 1: { match: 6 }, 2: { match: 6 } }
+    return { index: 6 }
+  }
+  Object.assign(group, { log: { conf: { index: 4 } }, appliedIndex: 5, propose })
+  time.advance(2_000)
+  expect(reports.map(({ leads }) => leads[0]?.sealed)).toEqual([false, true])
   link.close()
 })
 
