@@ -134,7 +134,9 @@ class Mending {
   takeMail(item: OutboxItem): void {
     const { to, fact } = item
     this.files.takeMail(item)
-    if (fact.kind === 'account' || fact.kind === 'secret-changed') this.#has(to, namesInFact(item))
+    // A lost account would neither take its new name nor give it up.
+    const isRenamed = fact.kind === 'secret-changed' && this.#users.has(to as UserId)
+    if (fact.kind === 'account' || isRenamed) this.#has(to, namesInFact(item))
   }
 
   mends(): Mends {

@@ -241,6 +241,13 @@ test('a sign-up and a change of name that are under way keep their passwords', a
   expect(holders(back, names)).toEqual([carl, anna, null])
 })
 
+test('the name of a lost account is free, also if news of its password were on their way', async () => {
+  const { back } = await restored(lose(town(), ben), 4, [
+    { to: ben, fact: { kind: 'secret-changed', by: 'a', login: 'ben' } },
+  ])
+  expect(holders(back, [login])).toEqual([null])
+})
+
 test('a lost topic leaves the lists', async () => {
   const { back } = await restored(lose(town(), team))
   expect([listOf(back, anna), listOf(back, ben)]).toEqual([[chat], [chat]])
