@@ -18,6 +18,9 @@ export interface ChangeRoutesDeps {
  */
 const joinsPerSecond = 20
 
+/** How long logins may outlast the secret that signed them. Above: 400. */
+export const maxKeepLoginsDays = 400
+
 const text = (maxLength: number) => ({ type: 'string', minLength: 1, maxLength })
 const hex = (digits: number) => ({ type: 'string', pattern: `^[0-9a-f]{${digits}}$` })
 const object = (properties: Record<string, object>, required = Object.keys(properties)) => ({
@@ -39,7 +42,7 @@ const joinBody = object({
 const tokenBody = object({ validForMs: { type: 'integer', minimum: 0 } })
 const rotateBody = object({
   from: { type: 'integer', minimum: 1 },
-  keepLoginsMs: { type: 'integer', minimum: 0, maximum: 400 * 24 * 3_600_000 },
+  keepLoginsMs: { type: 'integer', minimum: 0, maximum: maxKeepLoginsDays * 86_400_000 },
 })
 const removeBody = object({ force: { type: 'boolean' }, loseFiles: { type: 'boolean' } }, ['force'])
 

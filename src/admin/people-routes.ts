@@ -30,9 +30,15 @@ type Route = readonly [
   method: 'GET' | 'POST' | 'DELETE',
   url: string,
   run: (people: People, request: RouteRequest) => Promise<AdminAnswer<unknown>>,
-  /** JSON schemas of the properties of the body, all required. Missing: there is no body. */
+  /**
+   * JSON schemas of the properties of the body, all required. Missing: there is no body.
+   * A schema names no cure, so it leaves a range to `run` if that checks it, too.
+   */
   body?: Readonly<Record<string, object>>,
 ]
+
+/** Characters in the note of a key or invitation. Above: 400. */
+export const maxNoteLength = 200
 
 const count = { type: 'integer', minimum: 0, maximum: Number.MAX_SAFE_INTEGER }
 const text = (maxLength: number): object => ({ type: 'string', maxLength })
@@ -46,7 +52,7 @@ const routes: readonly Route[] = [
     '/v1/invitations',
     (to, { body, by }) =>
       to.invitations.create(body as Parameters<typeof to.invitations.create>[0], by),
-    { uses: count, validForMs: count, note: text(200) },
+    { uses: count, validForMs: { type: 'integer', minimum: 0 }, note: text(maxNoteLength) },
   ],
   [
     'DELETE',
@@ -59,7 +65,7 @@ const routes: readonly Route[] = [
     '/v1/apps',
     (to, { body, by }) => to.apps.create(body as AppRequest, by),
     {
-      note: text(200),
+      note: text(maxNoteLength),
       scopes: { type: 'array', items: { enum: appScopes } },
       as: text(256),
       perSecond: { type: 'integer', minimum: 1, maximum: 100_000 },
@@ -77,7 +83,7 @@ const routes: readonly Route[] = [
     'POST',
     '/v1/administrators',
     (to, { body, orderer }) => to.createAdministrator((body as { login: string }).login, orderer),
-    { login: text(64) },
+    { login: { type: 'string' } },
   ],
   ['GET', '/v1/users', (to, it) => find(to, 'users', it)],
   ['GET', '/v1/users/:who', (to, { params }) => to.account(who(params))],

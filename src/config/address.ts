@@ -7,11 +7,11 @@ export function splitAddress(address: string): { host: string; port: number } {
   }
 }
 
-/** True for `host:port` with a port from 1 to 65535. */
+/** True for `host:port` with a port from 1 to 65535. No host has more than 255 characters. */
 export function isAddress(text: string): boolean {
   const { host, port } = splitAddress(text)
   const isForm = /^(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9._-]+):\d{1,5}$/.test(text)
-  return isForm && host !== '' && port >= 1 && port <= 65_535
+  return isForm && host !== '' && host.length <= 255 && port >= 1 && port <= 65_535
 }
 
 /**

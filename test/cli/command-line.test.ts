@@ -166,6 +166,8 @@ describe('exit codes', () => {
     [['config', 'check', '--config', three, '--sign-up', 'closed', '--sign-up', 'closed'], 'usage'],
     [['import', 'nowhere.zip', '--dry-run=yes'], 'usage'],
     [['app', 'new', '--scope'], 'usage'],
+    [['app', 'new', '--note', 'a'.repeat(201)], 'usage'],
+    [['invite', 'new', '--note', 'a'.repeat(201)], 'usage'],
     [['serve', '--config', three, '--listen-admin', '127.0.0.1:1'], 'usage'],
     [['backup', 'list', 'nowhere'], 'failed'],
     [['backup', 'rescue', 'saved', '--data', 'mistyped'], 'usage'],

@@ -3,6 +3,7 @@ import { appScopes } from '../../admin/apps.ts'
 import type { AppRequest, KnownApp, NewApp } from '../../admin/apps.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
+import { noteOption } from '../note-option.ts'
 import { printJson, printList, printNeeded, say } from '../output.ts'
 import { revokeCommand, unlessEnded } from './revoke.ts'
 import { askPeople, jsonOption, lastingName } from './people-call.ts'
@@ -39,12 +40,7 @@ const newCommand: CommandModule<object, NewArguments> = {
         ...wholeNumber('--rate', 'calls a second on each node', [1, 100_000]),
         default: 1_000,
       })
-      .option('note', {
-        type: 'string',
-        default: '',
-        requiresArg: true,
-        describe: 'what it is for; shown in the list',
-      })
+      .option('note', { ...noteOption, requiresArg: true })
       .option('json', jsonOption) as never,
   handler: async ({ note, scope, as, rate, json, ...where }) => {
     const scopes = scope ?? (as === '' ? appScopes : ['send', 'read', 'groups'])

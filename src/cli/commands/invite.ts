@@ -6,6 +6,7 @@ import { findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { durationText, parseDuration } from '../duration.ts'
 import { CommandFailed } from '../exit-codes.ts'
+import { noteOption } from '../note-option.ts'
 import { printJson, printList, printNeeded, say } from '../output.ts'
 import { revokeCommand, unlessEnded } from './revoke.ts'
 import { wholeNumber } from '../whole-number.ts'
@@ -31,11 +32,7 @@ const newCommand: CommandModule<object, Asked & { uses: number; valid: string; n
         requiresArg: true,
         describe: 'how long it is good for: 15m, 12h, 7d; a year at most',
       })
-      .option('note', {
-        type: 'string',
-        default: '',
-        describe: 'what it is for; shown in the list',
-      })
+      .option('note', noteOption)
       .option('json', jsonOption) as never,
   handler: async (argv) => {
     const validForMs = parseDuration(argv.valid)

@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { CommandModule } from 'yargs'
+import { maxKeepLoginsDays } from '../../admin/admin-changes.ts'
 import type { SecretReport } from '../../admin/secret-rotation.ts'
 import { askAll, askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
@@ -27,14 +28,16 @@ const rotateCommand: CommandModule<object, Asked & { 'keep-logins': string }> = 
         type: 'string',
         default: '0s',
         requiresArg: true,
-        describe:
-          'how long what the old secret signed still logs users in, for example 14d; not if somebody may have copied it',
+        describe: `how long what the old secret signed still logs users in, for example 14d, ${maxKeepLoginsDays}d at most; not if somebody may have copied it`,
       })
       .option('json', jsonOption) as never,
   handler: async (argv) => {
     const keepLoginsMs = parseDuration(argv['keep-logins'])
     if (keepLoginsMs === undefined) {
       throw new CommandFailed('usage', '--keep-logins takes a number and s, m, h or d: 0s, 1h, 14d')
+    }
+    if (keepLoginsMs > maxKeepLoginsDays * 86_400_000) {
+      throw new CommandFailed('usage', `--keep-logins takes ${maxKeepLoginsDays}d at most`)
     }
     const { admin, report: before } = await bestInformed(findCluster(argv))
     const { version } = before
