@@ -34,6 +34,12 @@ export interface RestoreOptions {
   readonly now: number
 }
 
+/** What a restore has written. */
+export interface Restored extends Counts {
+  /** Numbers that topics leave out, as in {@link RestoreOptions}. Null: an earlier run had written all rows, with its own leap. */
+  readonly leap: number | null
+}
+
 /** Rows that go into one Raft entry, bytes. */
 const entryBytes = 1024 * 1024
 /** Rows of one old partition may spread over thousands of new ones. After so many bytes all entries are sent, full or not. */
@@ -53,11 +59,11 @@ export async function restoreBackup(
   to: RestoreTarget,
   { places, mends, leap, now }: RestoreOptions,
   listener: BackupProgress,
-): Promise<Counts> {
+): Promise<Restored> {
   const { partitions, files, id } = manifest
   const { partitions: count, isComplete } = await to.prepare(id)
   const counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
-  if (isComplete) return manifest.counts
+  if (isComplete) return { ...manifest.counts, leap: null }
   const all = Array.from({ length: count }, (_, i) => i + 1)
   const markAll = (text: string): Promise<void> => {
     const mark = encodeEffects([{ key: restoringKey, value: Buffer.from(text) }])
@@ -98,7 +104,7 @@ export async function restoreBackup(
   )
   // From here on a repeated restore writes nothing: outboxes are sent, and people change rows.
   await markAll(completeMark(id))
-  return counts
+  return { ...counts, leap: gap.by }
 }
 
 /** Gathers rows into Raft entries of their partitions. */

@@ -66,7 +66,8 @@ async function scene(isOld = false) {
   app.get('/v1/secret', async () => secret)
   app.post('/v1/cuts', async () => ({ id: 'c', at: (w.now += 1_000), heldMs: 0, partitions: 1 }))
   const restored: string[] = []
-  app.post('/v1/restores/*', async ({ url }) => (restored.push(url), { partitions: 1 }))
+  const target = { partitions: 1, isComplete: false }
+  app.post('/v1/restores/*', async ({ url }) => (restored.push(url), target))
   const cuts = { reads: 0, ended: 0, onEnd: (): void => {} }
   app.delete('/v1/cuts/c', async () => (cuts.ended++, cuts.onEnd(), {}))
   app.get('/v1/cuts/c/partitions/1', async () => {
@@ -91,7 +92,7 @@ async function scene(isOld = false) {
     await create(keep)
     return (await at.ids()).at(-1)!
   }
-  return { w, bucket, create, createAs, where, restored, secret, cuts }
+  return { w, bucket, create, createAs, where, restored, secret, cuts, target }
 }
 
 test('a backup that is interrupted ends its cut, and does not keep the next one away', async () => {
@@ -126,6 +127,23 @@ test.for([false, true])(
     await run('verify')
   },
 )
+
+test('a restore says its leap, but not that of a run which had written all before', async () => {
+  const { create, where, target } = await scene()
+  await create()
+  const out = vi.spyOn(process.stdout, 'write').mockImplementation(() => true)
+  const json = async () => (await run('restore', '--json', ...where), out.mock.lastCall![0])
+  vi.spyOn(Date, 'now').mockReturnValue((await at.named('latest', realClock)).at + 60_000)
+  await run('restore', ...where)
+  expect(said).toContain('message numbers leap by up to 1,006,000.')
+  await run('restore', '--leap', '7000', ...where)
+  expect(said).toContain('message numbers leap by 7,000.')
+  expect(JSON.parse(String(await json()))).toMatchObject({ leap: 1_006_000 })
+  target.isComplete = true
+  expect(JSON.parse(String(await json()))).toMatchObject({ leap: null })
+  await run('restore', '--leap', '7000', ...where)
+  expect(said).toContain('leap as that run had chosen')
+})
 
 test('a file with other bytes of the same length is missing', async () => {
   const { bucket, create } = await scene()

@@ -40,6 +40,7 @@ import {
   refuseWrongRows,
   shownOn,
   tellDamagedFiles,
+  tellLeap,
   tellLostPasswords,
   tellMisfits,
   tellMissingFiles,
@@ -131,6 +132,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
     const { withoutPassword } = mends
     if (json) printJson({ id: manifest.id, ...counts, ...files, withoutPassword, tookMs })
     else say(`${manifest.id} is restored: ${contentOf(counts)} in ${(tookMs / 1_000).toFixed(1)} s`)
+    if (!json) tellLeap(counts.leap, leap !== undefined)
     if (!json) tellUnreadable(manifest)
     if (!json) tellLostPasswords(withoutPassword)
     refuseDamagedFiles(damaged, allBut)

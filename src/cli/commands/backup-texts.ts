@@ -190,6 +190,16 @@ export function tellMisfits({ isRescued }: BackupManifest, misfits: readonly str
 }
 
 /** All of them, because the restore cannot be repeated to ask again. */
+/** `leap`: null if an earlier run has made it. `isAsked`: by `--leap`, so that no topic leaves out fewer. */
+export function tellLeap(leap: number | null, isAsked: boolean): void {
+  const by = `${isAsked ? '' : 'up to '}${leap?.toLocaleString('en-US')}`
+  say(
+    leap === null
+      ? 'an earlier run had written all rows, so message numbers leap as that run had chosen'
+      : `message numbers leap by ${by}. Note that: another restore may need it for its --leap (docs/operating/backup.md)`,
+  )
+}
+
 export function tellLostPasswords(users: readonly string[]): void {
   if (users.length === 0) return
   say(
