@@ -153,7 +153,8 @@ function unfinishedRestore(found: readonly Found[]): Finding {
       ? `a restore is not finished, so ${restore.partitions} of its partitions serve no topics`
       : ''
   return finding('restore', 'bad', found, closed, {
-    good: 'none is unfinished',
+    // No row marks a restore of one topic: only a look at every topic finds those.
+    good: 'none of the whole cluster is unfinished; for topics: flotilla topic find --unfinished',
     cure: restoreCure(harmless(backup)),
   })
 }
