@@ -1,7 +1,7 @@
 import { pack, unpack } from 'msgpackr'
 import { expect, test } from 'vitest'
 import { MetaGroup } from '../../src/meta/meta-group.ts'
-import type { ConfStep, NodeReport } from '../../src/meta/node-report.ts'
+import type { ChangeOrder, ConfStep, NodeReport } from '../../src/meta/node-report.ts'
 import { preferredTable } from '../../src/meta/placement.ts'
 import { PlacementLink } from '../../src/placement/placement-link.ts'
 import type { PlacementLinkDeps } from '../../src/placement/placement-link.ts'
@@ -98,11 +98,34 @@ test.each<[string, number[], number[], ConfStep['kind'], number, boolean]>([
   ['one voter less, the dead one', [1, 2, 3], [], 'remove', 2, true],
   ['a dead learner, which has no vote', [1], [], 'add-learner', 2, true],
 ])('a late order must leave a majority: %s', (_what, voters, learners, kind, id, isDone) => {
-  const time = new VirtualTime()
+  const steps = [{ kind, id }]
   const config = conf(voters, learners)
+  expect(proposedOn({ conf: config, steps }, config)).toEqual(isDone ? steps : [])
+})
+
+test.each<[string, Partial<ChangeOrder>, boolean]>([
+  ['an earlier term', { term: 1 }, true],
+  ['an earlier table', { tableVersion: 0 }, true],
+  ['a table that is not open here yet', { tableVersion: 2 }, true],
+  ['other voters', { conf: conf([1], [2]) }, true],
+  ['other learners', { conf: conf([1, 3]) }, true],
+  ['a leader that has stepped down', {}, false],
+])('an order to change members is not obeyed if it was given for %s', (_, stale, isLeader) => {
+  const order = { conf: conf([1, 3], [2]), steps: [{ kind: 'remove', id: 2 }] } as const
+  expect(proposedOn(order, order.conf)).toEqual(order.steps)
+  expect(proposedOn({ ...order, ...stale }, order.conf, isLeader)).toEqual([])
+})
+
+/** What node 1 proposes on an order. It is in term 2, has table 1, and is linked to node 3 only. */
+function proposedOn(
+  given: Partial<ChangeOrder>,
+  config: ChangeOrder['conf'],
+  isLeader = true,
+): ConfStep[] {
+  const time = new VirtualTime()
   const proposed: ConfStep[] = []
   const group = {
-    isLeader: true,
+    isLeader,
     term: 2,
     status: () => ({ config }),
     proposeConfChange: ({ steps }: { steps: ConfStep[] }) => proposed.push(...steps),
@@ -117,12 +140,11 @@ test.each<[string, number[], number[], ConfStep['kind'], number, boolean]>([
     metrics: noMetrics,
   }
   const link = new PlacementLink(deps as unknown as PlacementLinkDeps)
-  const steps = [{ kind, id }]
-  const order = { kind: 'change', to: 1, group: 3, term: 2, conf: config, tableVersion: 1, steps }
+  const order = { kind: 'change', to: 1, group: 3, term: 2, tableVersion: 1, ...given }
   link.receive(3, [peerKinds.orders, pack([order])])
-  expect(proposed).toEqual(isDone ? steps : [])
   link.close()
-})
+  return proposed
+}
 
 test('a removal is judged by what the groups of this node are now, not at its last report', () => {
   const time = new VirtualTime()

@@ -109,6 +109,28 @@ test.for([
   expect(replicas.held).toEqual([0, 1])
 })
 
+test.for([
+  ['that it has opened', 2],
+  ['that it has not opened yet', 3],
+] as const)('nor between two tables, by an order of the one %s', async ([, tableVersion]) => {
+  const table = { ...movedAway }
+  const { replicas, order } = await backWithLostTail(table)
+  table.version = 3
+  replicas.drop({ ...order, tableVersion })
+  await cluster.time.advance(1_000)
+  expect(replicas.held).toEqual([0, 1])
+})
+
+test('P8: a node that the same leader has added again keeps the group', async () => {
+  const { replicas, order } = await backAfter(() => Promise.resolve(0))
+  await change('add-learner')
+  const { term, log } = cluster.group(3)
+  expect([term, log.lastIndex() > order.commit]).toEqual([order.term, true])
+  replicas.drop(order)
+  await cluster.time.advance(1_000)
+  expect(replicas.held).toEqual([0, 1])
+})
+
 /** Node 3 is told to take over, and enters the next term. No other node hears of that. */
 async function campaignUnheard(): Promise<number> {
   cluster.cut.add('3>1').add('3>2')
