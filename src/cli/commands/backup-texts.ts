@@ -189,7 +189,6 @@ export function tellMisfits({ isRescued }: BackupManifest, misfits: readonly str
   say(`${what}:\n${firstFaults(misfits)}`)
 }
 
-/** All of them, because the restore cannot be repeated to ask again. */
 /** `leap`: null if an earlier run has made it. `isAsked`: by `--leap`, so that no topic leaves out fewer. */
 export function tellLeap(leap: number | null, isAsked: boolean): void {
   const by = `${isAsked ? '' : 'up to '}${leap?.toLocaleString('en-US')}`
@@ -200,6 +199,7 @@ export function tellLeap(leap: number | null, isAsked: boolean): void {
   )
 }
 
+/** All of them, because the restore cannot be repeated to ask again. */
 export function tellLostPasswords(users: readonly string[]): void {
   if (users.length === 0) return
   say(
