@@ -1,6 +1,7 @@
 import { Collector } from './collector.ts'
 import type { HistoryQuery } from './collector.ts'
 import { Feeds } from './feeds.ts'
+import { guarded } from './guarded.ts'
 import type { ClientEvents, ClientOptions, PublishOptions, SignUp } from './client-options.ts'
 import { LiveSession, type RequestOptions } from './live-session.ts'
 import { ifKnown, notSent, type CallOutcome } from './outcome.ts'
@@ -42,12 +43,12 @@ export class FlotillaClient {
     this.#deps = deps
     this.#session = new LiveSession(options, deps, {
       resuming: () => this.#feeds.ready(),
-      ready: () => this.#events.ready?.(),
+      ready: () => guarded(() => this.#events.ready?.()),
       lost: (why) => {
         this.#feeds.lost()
-        this.#events.lost?.(why)
+        guarded(() => this.#events.lost?.(why))
       },
-      loggedOut: (why) => this.#events.loggedOut?.(why),
+      loggedOut: (why) => guarded(() => this.#events.loggedOut?.(why)),
       object: (object) => this.#receive(object),
     })
     this.#feeds = new Feeds(this.#session, deps)
@@ -90,18 +91,14 @@ export class FlotillaClient {
 
   async createAccount(account: SignUp): Promise<CallOutcome> {
     const { login, password, invitation, logIn = true } = account
-    const basic: Secret = { scheme: 'basic', login, password }
     const body = {
       user: 'new',
-      ...secretFields(basic),
       login: logIn,
       tags: account.tags,
       desc: account.public === undefined ? undefined : { public: account.public },
       cred: invitation === undefined ? undefined : [{ meth: 'invite', val: invitation }],
     }
-    const { outcome } = await this.request('acc', body)
-    if (logIn && outcome.code < 300) this.#session.keepLogin(outcome, basic)
-    return outcome
+    return await this.#login({ scheme: 'basic', login, password }, 'acc', body)
   }
 
   async login(login: string, password: string): Promise<CallOutcome> {
@@ -364,6 +361,7 @@ export class FlotillaClient {
   /** Ends everything. Requests that were sent end as unknown, others as failed. */
   close(): void {
     this.#session.close()
+    this.#feeds.close()
   }
 
   /** The server tells only other sessions that the topic has ended for the user. */
@@ -375,9 +373,9 @@ export class FlotillaClient {
     return outcome
   }
 
-  async #login(secret: Secret): Promise<CallOutcome> {
-    const { outcome } = await this.request('login', secretFields(secret))
-    if (outcome.code < 300) this.#session.keepLogin(outcome, secret)
+  async #login(secret: Secret, verb: RequestVerb = 'login', more = {}): Promise<CallOutcome> {
+    const { outcome } = await this.request(verb, { ...secretFields(secret), ...more })
+    this.#session.keepLogin(outcome, secret)
     return outcome
   }
 
@@ -385,12 +383,11 @@ export class FlotillaClient {
     const { ctrl, data, meta, pres, info } = object
     if (ctrl?.ts !== undefined) this.#lastTime = { ts: ctrl.ts, at: this.#deps.clock.monotonic() }
     if (data !== undefined) for (const collector of this.#collectors) collector.take(data)
+    const isLoose = this.#isLoose((data ?? meta ?? pres ?? info)?.topic ?? '') // before a handler stops
     this.#feeds.object(object)
-    if (ctrl !== undefined && ctrl.id === undefined) this.#events.ctrl?.(ctrl)
-    if (data !== undefined && this.#isLoose(data.topic)) this.#events.data?.(data)
-    if (meta !== undefined && this.#isLoose(meta.topic)) this.#events.meta?.(meta)
-    if (pres !== undefined && this.#isLoose(pres.topic)) this.#events.pres?.(pres)
-    if (info !== undefined && this.#isLoose(info.topic)) this.#events.info?.(info)
+    if (ctrl !== undefined && ctrl.id === undefined) guarded(() => this.#events.ctrl?.(ctrl))
+    for (const kind of isLoose ? (['data', 'meta', 'pres', 'info'] as const) : [])
+      if (object[kind]) guarded(() => this.#events[kind]?.(object[kind] as never))
   }
 
   #isLoose(topic: string): boolean {

@@ -25,6 +25,7 @@ export class Cursor<M> {
   readonly #held = new Map<number, M>()
   /** What the server calls deleted, above a message that is missing. A span may have millions of numbers. */
   readonly #gone = new Set<SeqSpan>()
+  #isStopped = false
 
   /** `since`: the first wanted seq; null for everything from the moment of attaching. */
   constructor(since: number | null, deliver: (message: M) => void) {
@@ -57,6 +58,13 @@ export class Cursor<M> {
     this.#gone.clear()
   }
 
+  /** From now on nothing is delivered or skipped, also if this is called during a delivery. */
+  stop(): void {
+    this.#isStopped = true
+    this.#held.clear()
+    this.#gone.clear()
+  }
+
   /** The server says that the messages low to hi - 1 are deleted, or hidden from this reader. */
   deleted(low: number, hi: number): void {
     if (hi - 1 <= this.last) return
@@ -77,7 +85,7 @@ export class Cursor<M> {
 
   /** Takes a message, whether it comes live or from history. */
   arrived(seq: number, message: M): void {
-    if (seq <= this.last) return
+    if (seq <= this.last || this.#isStopped) return
     this.#target = Math.max(this.#target, seq)
     // If too many wait already, drop it. `#target` remembers that it exists, so it is fetched
     // later.
@@ -123,7 +131,7 @@ export class Cursor<M> {
   #passTo(last: number): void {
     const due = [...this.#held.keys()].filter((seq) => seq <= last)
     for (const seq of due.toSorted((a, b) => a - b)) this.#release(seq)
-    this.#last = Math.max(this.last, last)
+    if (!this.#isStopped) this.#last = Math.max(this.last, last)
   }
 
   #release(seq: number): void {

@@ -1,7 +1,8 @@
+import { guarded } from './guarded.ts'
 import type { LiveSession } from './live-session.ts'
 import { isFinal, outcomeOf, type CallOutcome } from './outcome.ts'
 import type { Ctrl, Data, Meta, ServerObject } from './protocol.ts'
-import type { Subscription } from './subscription.ts'
+import type { Subscription, TopicHandlers } from './subscription.ts'
 import type { ClientDeps } from './client-deps.ts'
 
 /**
@@ -35,18 +36,19 @@ export class Feeds {
 
   /** Ends the subscription here. The server does not hear of it. */
   drop(subscription: Subscription): void {
-    const { topic } = subscription
-    const readers = this.#subscriptions.get(topic)
-    if (readers?.delete(subscription) !== true) return
-    subscription.detached()
-    if (readers.size === 0) this.#subscriptions.delete(topic)
+    this.#remove(subscription)
+    subscription.dropped()
+  }
+
+  close(): void {
+    for (const subscription of this.#all()) this.drop(subscription)
   }
 
   /** Drops it and tells its reader, unless it is over already. */
   end(subscription: Subscription, why: CallOutcome): void {
     if (!this.#isOpen(subscription)) return
     this.drop(subscription)
-    subscription.handlers.ended?.(why)
+    guarded(() => subscription.handlers.ended?.(why))
   }
 
   /** There is a new connection: attach everything again. */
@@ -71,12 +73,13 @@ export class Feeds {
     if (data !== undefined) this.#arrived(data)
     if (ctrl !== undefined) this.#evicted(ctrl)
     if (meta !== undefined) this.#takeMeta(meta)
-    if (info !== undefined) for (const { handlers } of this.of(info.topic)) handlers.info?.(info)
+    if (info !== undefined)
+      for (const reader of this.of(info.topic)) this.#tell(reader, (it) => it.info?.(info))
     if (pres === undefined) return
     // A deleted topic tells only `me`. The notice may be old, so an attach decides.
     if (pres.what === 'gone') this.attachAgain(pres.src!)
     for (const subscription of this.of(pres.topic)) {
-      subscription.handlers.pres?.(pres)
+      this.#tell(subscription, (it) => it.pres?.(pres))
       if (pres.what === 'term') this.#detachedByServer(subscription)
     }
   }
@@ -89,6 +92,17 @@ export class Feeds {
     const { topic } = subscription
     const readers = this.#subscriptions.get(topic) ?? new Set()
     this.#subscriptions.set(topic, readers.add(subscription))
+  }
+
+  #remove(subscription: Subscription): void {
+    const readers = this.#subscriptions.get(subscription.topic)
+    readers?.delete(subscription)
+    if (readers?.size === 0) this.#subscriptions.delete(subscription.topic)
+  }
+
+  /** The handler that was called before may have ended this subscription. */
+  #tell(subscription: Subscription, call: (handlers: TopicHandlers) => void): void {
+    if (this.#isOpen(subscription)) guarded(() => call(subscription.handlers))
   }
 
   #isOpen(subscription: Subscription): boolean {
@@ -125,14 +139,14 @@ export class Feeds {
         if (place !== null && typeof seq === 'number') {
           subscription.resumed(seq, place)
           subscription.wasAttached = true
-          handlers.attached?.(outcome)
+          this.#tell(subscription, (it) => it.attached?.(outcome))
           return done(outcome)
         }
         if (typeof seq === 'number') subscription.learnSeq(seq)
         this.#learnSeq(subscription, (known) => {
           if (known) {
             subscription.wasAttached = true
-            handlers.attached?.(outcome)
+            this.#tell(subscription, (it) => it.attached?.(outcome))
             this.#fetch(subscription)
           }
           done(known ? outcome : { kind: 'unknown', code: outcome.code, text: 'seq not known' })
@@ -168,7 +182,7 @@ export class Feeds {
       if (meta.id === undefined) {
         for (const { low, hi } of meta.del?.delseq ?? []) subscription.deleted(low, hi ?? low + 1)
       }
-      subscription.handlers.meta?.(meta)
+      this.#tell(subscription, (it) => it.meta?.(meta))
     }
   }
 
@@ -220,7 +234,7 @@ export class Feeds {
 
   #rename(subscription: Subscription, topic: string): void {
     if (topic === subscription.topic) return
-    this.drop(subscription)
+    this.#remove(subscription)
     subscription.topic = topic
     this.#add(subscription)
   }

@@ -176,12 +176,13 @@ export class LiveSession {
     })
   }
 
-  /** Remembers the login after `{login}` or `{acc}`, for the next connection. */
+  /** Remembers the login for the next connection, if this answer to `{login}` or `{acc}` has brought one. */
   keepLogin(outcome: CallOutcome, basic: Secret | null): void {
-    if (outcome.kind !== 'ok') return
+    if (outcome.kind !== 'ok' || outcome.code >= 300) return
     const { user, token } = outcome.params
-    if (typeof user === 'string') this.user = user
-    const kept: Secret[] = typeof token === 'string' ? [{ scheme: 'token', token }] : []
+    if (typeof user !== 'string' || typeof token !== 'string') return
+    this.user = user
+    const kept: Secret[] = [{ scheme: 'token', token }]
     const others = basic === null ? this.#secrets : [basic]
     for (const secret of others) if (secret.scheme === 'basic') kept.push(secret)
     this.#secrets = kept

@@ -1,5 +1,6 @@
 import { realClientDeps, type ClientDeps } from './client-deps.ts'
 import type { FlotillaClient } from './client.ts'
+import { guarded } from './guarded.ts'
 import { isFinal, type CallOutcome } from './outcome.ts'
 import type { Data } from './protocol.ts'
 import type { Subscription } from './subscription.ts'
@@ -58,7 +59,7 @@ export class MessageList {
   /** Calls `changed` after each change. Returns how to end that. */
   readonly subscribe = (changed: () => void): (() => void) => {
     // The same function may come twice.
-    const listener = (): void => changed()
+    const listener = (): void => guarded(changed)
     this.#listeners.add(listener)
     if (this.#listeners.size === 1) void this.#read(++this.#turn)
     return () => {

@@ -1,8 +1,9 @@
 import { Cursor, type SeqSpan } from './cursor.ts'
+import { guarded } from './guarded.ts'
 import type { CallOutcome } from './outcome.ts'
 import type { Data, Info, Meta, Pres } from './protocol.ts'
 
-/** What the reader of a topic hears. Every handler is optional. */
+/** What the reader of a topic hears. Every handler is optional. One that throws makes an uncaught error, and holds up nothing. */
 export interface TopicHandlers {
   /** Every message once and in order of seq, across reconnects and failovers. */
   data?(data: Data): void
@@ -48,7 +49,9 @@ export class Subscription {
     this.topic = topic
     this.visited = topic.includes('://') ? topic : null
     this.handlers = options
-    this.#cursor = new Cursor<Data>(options.since ?? null, (data) => options.data?.(data))
+    this.#cursor = new Cursor<Data>(options.since ?? null, (data) =>
+      guarded(() => options.data?.(data)),
+    )
   }
 
   /** The last seq that was delivered, or skipped as deleted; 0 if there is none. */
@@ -85,6 +88,12 @@ export class Subscription {
     this.isAttached = false
     this.isAttaching = false
     this.#fetching = null
+  }
+
+  /** It is over. `lastSeq` stays, so that another one can go on behind it. */
+  dropped(): void {
+    this.detached()
+    this.#cursor.stop()
   }
 
   /** The next span to fetch; null if nothing is missing or a fetch is under way. */
