@@ -5,7 +5,7 @@ import { guarded } from './guarded.ts'
 import type { ClientEvents, ClientOptions, PublishOptions, SignUp } from './client-options.ts'
 import { LiveSession, type RequestOptions } from './live-session.ts'
 import { ifKnown, notSent, type CallOutcome } from './outcome.ts'
-import { secretFields } from './protocol.ts'
+import { secretFields, type GetRequest } from './protocol.ts'
 import type { Ctrl, Data, Info, Meta, Pres, Secret, ServerObject, RequestVerb } from './protocol.ts'
 import type { RequestAnswer } from './requests.ts'
 import { Subscription, type SubscribeOptions } from './subscription.ts'
@@ -18,7 +18,7 @@ export { Publisher } from './publisher.ts'
 export { newProducer } from './until-known.ts'
 export { textOf } from './text.ts'
 export type { CallOutcome, RequestAnswer, RequestOptions, Subscription, SubscribeOptions }
-export type { Ctrl, Data, HistoryQuery, Info, Meta, Pres }
+export type { Ctrl, Data, GetRequest, HistoryQuery, Info, Meta, Pres }
 export type { ClientEvents, ClientOptions, PublishOptions, SignUp }
 export type { WaitingMessage, ScheduleOptions }
 
@@ -210,7 +210,7 @@ export class FlotillaClient {
   }
 
   /** Sends `{get}` and waits for one answer for each word of `query.what`. */
-  async get(topic: string, query: { readonly what: string }): Promise<RequestAnswer> {
+  async get(topic: string, query: GetRequest): Promise<RequestAnswer> {
     const answers = query.what.split(' ').filter((word) => word !== '').length
     return await this.request('get', { topic, ...query }, { answers })
   }
@@ -305,7 +305,8 @@ export class FlotillaClient {
 
   /** Sends `{set}`. Each part is carried out by itself: if one fails, so does the call, but the others may be done. */
   async set(topic: string, parts: object): Promise<RequestAnswer> {
-    return await this.request('set', { topic, ...parts }, { answers: Object.keys(parts).length })
+    const answers = Object.values(parts).filter((part) => part !== undefined).length
+    return await this.request('set', { topic, ...parts }, { answers })
   }
 
   /** The server tells only other sessions of deleted messages. Subscriptions of this client get them as `meta`. */
@@ -345,6 +346,8 @@ export class FlotillaClient {
     const answer = await new Promise<RequestAnswer>((resolve) =>
       this.#session.request(verb, body, options, resolve),
     )
+    // A new password ends the token and the password that are kept.
+    if (verb === 'acc' || verb === 'login') this.#session.keepLogin(answer.outcome, null)
     const { topic = '' } = body as { topic?: string }
     const [reader] = this.#feeds.of(topic)
     if (answer.outcome.text !== 'must attach first' || !reader) return answer

@@ -27,6 +27,8 @@ export class Feeds {
 
   /** Attaches for the first time. If the outcome is not ok, the subscription is over. */
   open(subscription: Subscription, done: (outcome: CallOutcome) => void): void {
+    if (!Number.isSafeInteger(subscription.lastSeq))
+      return done(outcomeOf({ code: 400, text: 'since must be a whole number' }))
     this.#add(subscription)
     this.#attach(subscription, (outcome) => {
       if (outcome.kind !== 'ok') this.drop(subscription)
@@ -129,6 +131,8 @@ export class Feeds {
       { extra, ...(wasAttached && { timeoutMs: reattachMs }) },
       ({ outcome }) => {
         subscription.isAttaching = false
+        // `use other`: nothing is attached. A member has used the name by which readers know a channel.
+        if (outcome.kind === 'ok' && outcome.code === 303) return done({ ...outcome, kind: 'fail' })
         if (outcome.kind !== 'ok' || !this.#isOpen(subscription)) {
           done(outcome)
           return
@@ -211,7 +215,9 @@ export class Feeds {
   #evicted(ctrl: Ctrl): void {
     if (ctrl.code !== 205 || ctrl.topic === undefined || ctrl.id !== undefined) return
     for (const subscription of this.of(ctrl.topic)) {
-      if (ctrl.params?.['unsub'] !== true) this.#detachedByServer(subscription)
+      // A reader is also evicted to become a member. An attach tells that from a removal.
+      if (ctrl.params?.['unsub'] !== true || ctrl.topic.startsWith('chn'))
+        this.#detachedByServer(subscription)
       else this.end(subscription, outcomeOf(ctrl))
     }
   }

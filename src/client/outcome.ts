@@ -6,7 +6,7 @@ import type { Ctrl } from './protocol.ts'
  *
  * - ok: the server says that it was done (codes 200 to 399).
  * - fail: it did not happen and never will. Either the server said so (400 to 499, or 5xx with the
- *   name of a definite row of errors.ts), or the request never left this process (code 0).
+ *   name of a definite row of errors.ts), or the request never left this process (code 0). For a subscription also 303.
  * - unknown: it may have happened, or may still happen: any other 5xx, no answer in time, or the
  *   connection broke first (code 0). To repeat it without harm, keep the idempotency key.
  *

@@ -83,6 +83,15 @@ export interface ServerObject {
   readonly info?: Info
 }
 
+/** Of a `{get}`. The others narrow the word of `what` that has their name (protocol.md 5.6). */
+export interface GetRequest {
+  readonly what: string
+  readonly desc?: object
+  readonly sub?: object
+  readonly data?: object
+  readonly del?: object
+}
+
 export type RequestVerb = 'hi' | 'acc' | 'login' | 'sub' | 'leave' | 'pub' | 'get' | 'set' | 'del'
 
 /** The parts of a `{meta}`. Each answers one word of a `{get}`. */

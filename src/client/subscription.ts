@@ -14,7 +14,7 @@ export interface TopicHandlers {
   attached?(outcome: CallOutcome): void
   /**
    * The subscription is over and will not come back: the user left, blocked the topic or was
-   * removed, the topic was deleted, or the server refused.
+   * removed, the topic was deleted, or the server refused. 303: a reader of a channel is a member now, and `params.topic` names the group.
    */
   ended?(why: CallOutcome): void
 }

@@ -206,3 +206,67 @@ test.for(['hears of it on me', 'publishes'])(
     expect(await next).toMatchObject({ kind: 'fail', code: 403 })
   },
 )
+
+test('a client stays logged in with the token that its new password has brought', async () => {
+  const client = new FlotillaClient({ addresses: [node.client], apiKey: node.apiKey })
+  clients.push(client)
+  await client.connect()
+  await client.createAccount({ login: 'changes', password: 'correct horse' })
+  const { next } = await read(client, 'slf')
+  await client.request('acc', { scheme: 'basic', secret: btoa(':battery staple') })
+  client.reconnect()
+  expect(await next).toBe('attached')
+})
+
+test.for([NaN, 1.5, Infinity])('a subscription since %d is refused', async (since) => {
+  const { client } = await person()
+  const { outcome } = await client.subscribe('slf', { since })
+  expect(outcome).toMatchObject({ kind: 'fail', code: 400, text: expect.stringContaining('since') })
+})
+
+test('a part of a `set` that is undefined needs no answer', async () => {
+  const { client } = await person()
+  await client.subscribe('me')
+  const { outcome } = await client.set('me', { desc: { public: { fn: 'Ann' } }, tags: undefined })
+  expect(outcome).toMatchObject({ kind: 'ok' })
+})
+
+test('a `get` may narrow its question, also in TypeScript', async () => {
+  const { client } = await person()
+  await client.subscribe('slf')
+  const { outcome } = await client.get('slf', { what: 'del', del: { since: 1 } })
+  expect(outcome).toMatchObject({ kind: 'ok' })
+})
+
+describe('a reader of a channel', () => {
+  async function reader() {
+    const [ann, bob] = [await person(), await person()]
+    const { topic } = (await api.post('/v1/groups', { owner: ann.user, channel: true })).body
+    const give = (rights: string) =>
+      api.call('PUT', `/v1/groups/${topic}/members/${bob.user}`, { rights })
+    const useOther = { kind: 'fail', code: 303, params: { topic } }
+    return { ...bob, give, useOther, ...(await read(bob.client, topic.replace('grp', 'chn'))) }
+  }
+
+  test.for(['attached', 'away'])(
+    'who is made a member while %s hears the name of the group',
+    async (where) => {
+      const { client, topic, give, useOther, next } = await reader()
+      if (where === 'away') await client.request('leave', { topic })
+      await give('JRWP')
+      if (where === 'away') client.reconnect()
+      expect(await next).toMatchObject(useOther)
+      expect(await client.subscribe(topic)).toMatchObject({ outcome: useOther, subscription: null })
+    },
+  )
+
+  test.for(['is banned', 'leaves elsewhere'])('who %s stays out', async (how) => {
+    const { client, topic, give, next } = await reader()
+    if (how === 'is banned') await give('N')
+    else {
+      await client.request('leave', { topic, unsub: true })
+      client.reconnect()
+    }
+    expect(await next).toMatchObject({ kind: 'fail', code: 403 })
+  })
+})
