@@ -43,11 +43,28 @@
     return Object.assign(new Error(why), { code: 503 })
   }
 
+  /** The group of the channel that the page has closed last. @type {string | undefined} */
+  let group
+  /** A reader who is made a member loses the channel, and gets it again by the name of its group. Like a notice, that asks for nothing. */
+  const follow = () => {
+    const { app } = flotilla
+    const name = group
+    if (!name || !app.tinode.cacheGetTopic(name)?.acs.isJoiner()) return
+    group = undefined
+    app.forceUpdate(() => app.state.errorText === ended() && !openChat() && location.replace(`#/${name}?notice=1`))
+  }
+  /** @param {any} chat */
+  const sayEnded = (chat) => {
+    flotilla.app.handleError(ended(), 'warn')
+    group = chat.isChannelType() ? chat.name.replace('chn', 'grp') : undefined
+    follow()
+  }
+
   /** @param {any} chat */
   const close = (chat) => {
     if (openChat() !== chat.name) return
     flotilla.app.handleTopicSelected(null)
-    flotilla.app.handleError(ended(), 'warn')
+    sayEnded(chat)
   }
 
   /** Attaches the chat if it is open. The server does not, as when it lifts a ban. @param {any} chat */
@@ -88,7 +105,7 @@
       const isTaken = chat && pres.what === 'gone' && openChat() === chat.name && !givenUp.has(chat)
       if (pres.what === 'gone') asked.delete(pres.src)
       _routePres.call(me, pres)
-      if (isTaken) flotilla.app.handleError(ended(), 'warn') // the app has closed it
+      if (isTaken) sayEnded(chat) // the app has closed it
       if (wasBanned && chat.acs.isJoiner()) resume(chat)
       if (chat?._new && !pres.tgt && ['acs', 'msg'].includes(pres.what)) void meet(me, chat)
     }
@@ -106,6 +123,7 @@
       }
       listed = tinode.getServerInfo()
       _processMetaSubs.call(me, valid)
+      follow()
       // After a new connection the app opens no chat until it hears of the list. The SDK does not tell it of an empty one.
       if (valid.length === 0) me.onSubsUpdated?.([], 0)
     }

@@ -350,3 +350,21 @@ test.for([
   const { flotilla } = await pageWith([], 'back_forward', tab)
   expect(flotilla.askedChat()).toBe(asked)
 })
+
+test.for([
+  ['goes on in its group', 'You are no longer in this chat.', ['#/grpB?notice=1']],
+  ['stays where they are if they have gone on meanwhile', '', []],
+] as const)('a reader of the open channel who is made a member %s', async ([, note, opened]) => {
+  const { me, tinode, flotilla, places } = await pageWith([])
+  const channel = tinode.getTopic('chnB')
+  flotilla.open = 'chnB'
+  flotilla.app.forceUpdate = (drawn: () => void) => drawn()
+  me._routePres({ what: 'gone', src: 'chnB' })
+  flotilla.open = undefined
+  flotilla.app.state.errorText = note
+  const acs = new channel.acs.constructor(rightsOf['is in'])
+  me._processMetaSubs([{ topic: 'grpA', acs }])
+  expect(places).toEqual([])
+  me._processMetaSubs([{ topic: 'grpB', acs }])
+  expect(places).toEqual(opened)
+})

@@ -1,4 +1,4 @@
-import type { FlotillaClient } from '../../client/client.ts'
+import type { FlotillaClient, Subscription } from '../../client/client.ts'
 import { whyOf } from '../../client/outcome.ts'
 import type { CallOutcome } from '../../client/outcome.ts'
 import type { Data, Info, Pres } from '../../client/protocol.ts'
@@ -33,7 +33,9 @@ export class TerminalChat {
   readonly #clock: Clock
   readonly #say: (line: string) => void
   readonly #names = new Names()
-  #topic: string | null = null
+  #subscription: Subscription | null = null
+  /** Resolves when the group is open that has taken the place of a channel. */
+  #moved: Promise<void> = Promise.resolve()
   /** A topic could not be opened, or has ended. Lines that find none open were meant for it. */
   #hasLostTopic = false
   #unsent = 0
@@ -68,6 +70,7 @@ export class TerminalChat {
 
   /** Carries out one line. Returns false if the person wants to stop. */
   async line(line: string): Promise<boolean> {
+    await this.#moved
     const text = line.trim()
     if (text === '') return true
     if (!text.startsWith('/')) {
@@ -108,12 +111,13 @@ export class TerminalChat {
     return true
   }
 
-  async enter(topic: string): Promise<void> {
+  /** `since`: the first message to show. Default: the next one. */
+  async enter(topic: string, since?: number): Promise<void> {
     if (topic === '') {
       this.#say('which topic?')
       return
     }
-    await this.#put(() => this.#client.subscribe(topic, this.#handlers()), topic)
+    await this.#put(() => this.#client.subscribe(topic, { ...this.#handlers(), since }), topic)
   }
 
   /** How many lines were meant for a topic, and are not known to be stored there. */
@@ -143,13 +147,15 @@ export class TerminalChat {
   async #put(open: () => ReturnType<FlotillaClient['subscribe']>, called: string): Promise<void> {
     if (called === this.#topic) return
     const { outcome, subscription } = await open()
+    const group = groupInstead(outcome)
+    if (group !== undefined) return await this.enter(group)
     if (subscription === null) {
       this.#hasLostTopic = true
       this.#failed(`cannot open ${harmless(called)}`, outcome)
       return
     }
     if (this.#topic !== null) await this.#client.leave(this.#topic)
-    this.#topic = subscription.topic
+    this.#subscription = subscription
     const { metas } = await this.#client.get(subscription.topic, { what: 'desc sub' })
     for (const { desc, sub } of metas) {
       this.#names.learn(subscription.topic, desc?.public)
@@ -164,11 +170,21 @@ export class TerminalChat {
       info: (info: Info) => this.#showInfo(info),
       pres: (pres: Pres) => this.#showPresence(pres),
       ended: (why: CallOutcome) => {
-        this.#topic = null
+        const [group, last] = [groupInstead(why), this.#subscription?.lastSeq ?? 0]
+        this.#subscription = null
+        if (group !== undefined) {
+          this.#say('* you are a member here now')
+          this.#moved = this.enter(group, last + 1)
+          return
+        }
         this.#hasLostTopic = true
         this.#say(`* this topic is over for you: ${why.text}`)
       },
     }
+  }
+
+  get #topic(): string | null {
+    return this.#subscription?.topic ?? null
   }
 
   async #send(text: string): Promise<void> {
@@ -223,7 +239,7 @@ export class TerminalChat {
   async #leave(): Promise<void> {
     const topic = this.#topic
     if (topic === null) return this.#say('no topic is open')
-    this.#topic = null
+    this.#subscription = null
     const outcome = await this.#client.leave(topic)
     if (outcome.kind === 'ok') this.#say(`* left ${this.#names.of(topic)}`)
     else this.#failed('left, but the server did not say so', outcome)
@@ -257,7 +273,9 @@ export class TerminalChat {
         // Topics are opened by their id, which nothing else tells.
         const way = `/join ${harmless(about)}, then /history`
         this.#say(`* message ${seq ?? ''} in ${who}${by}. To read it: ${way}`)
-      } else if (what === 'gone') this.#say(`* ${who} is gone`)
+      } else if (what === 'gone' && about.startsWith('chn'))
+        this.#say(`* you are no longer a reader of ${who}`) // perhaps a member
+      else if (what === 'gone') this.#say(`* ${who} is gone`)
       else if (what === 'del' && topic !== 'me') this.#say(`* deleted: ${rangesText(delseq)}`)
     })
   }
@@ -282,6 +300,12 @@ export class TerminalChat {
     const doubt = outcome.kind === 'unknown' ? ' (it may have happened)' : ''
     this.#say(`! ${what}: ${harmless(whyOf(outcome))}${doubt}`)
   }
+}
+
+/** The name by which a member knows a channel, if that is why the name for readers was refused. */
+function groupInstead(outcome: CallOutcome): string | undefined {
+  if (outcome.kind !== 'fail' || outcome.code !== 303) return undefined
+  return String(outcome.params['topic'])
 }
 
 /** Further lines are indented, so that they look like no other message. */
