@@ -30,6 +30,11 @@ async function connect(externalId) {
   return client
 }
 
+/** No answer came, or the cluster could not do it just then. */
+const mayPass = ({ kind, code, text }) =>
+  kind === 'unknown' || code === 429 || code >= 500 || (code === 0 && text !== 'closed')
+const later = (task) => setTimeout(task, 1_000).unref()
+
 /** The last message that was answered in each chat. Your program keeps this on disk. */
 const answered = new Map()
 
@@ -42,7 +47,18 @@ async function startBot() {
     open.add(chat)
     let turn = Promise.resolve()
     const data = (message) => (turn = turn.then(() => answer(chat, message)))
-    await bot.subscribe(chat, { since: (answered.get(chat) ?? 0) + 1, data })
+    const ended = () => open.delete(chat) // it may be added again
+    const since = (answered.get(chat) ?? 0) + 1
+    const { outcome } = await bot.subscribe(chat, { since, data, ended })
+    if (outcome.kind === 'ok') return
+    ended()
+    if (mayPass(outcome)) later(() => listen(chat))
+  }
+  /** Somebody may have written while the bot was away, or had no connection. */
+  async function listenToAll() {
+    const { outcome, metas } = await bot.get('me', { what: 'sub' })
+    for (const { topic } of metas.flatMap(({ sub = [] }) => sub)) void listen(topic)
+    if (mayPass(outcome)) later(listenToAll)
   }
   async function answer(chat, { seq, from, content }) {
     const reply = { from: 'demo:bot', content: `You said: ${textOf(content)}` }
@@ -51,10 +67,10 @@ async function startBot() {
   }
 
   // News of chats come on `me`: a message, or that somebody has added the bot to a group.
-  await bot.subscribe('me', { pres: ({ what, src }) => void (/msg|acs/.test(what) && listen(src)) })
-  // Somebody may have written while the bot was away.
-  const { metas } = await bot.get('me', { what: 'sub' })
-  for (const { topic } of metas.flatMap(({ sub = [] }) => sub)) void listen(topic)
+  await bot.subscribe('me', {
+    pres: ({ what, src }) => void (/msg|acs/.test(what) && listen(src)),
+    attached: listenToAll,
+  })
   return bot
 }
 

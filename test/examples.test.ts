@@ -40,6 +40,21 @@ test.for(Object.entries(says))('%s', { timeout: 90_000 }, ([name, expected]) => 
   expect({ stderr, stdout, status }).toEqual({ stderr: '', stdout: said, status: 0 })
 })
 
+test('bot.mjs answers a chat that began while its connection was lost', { timeout: 90_000 }, () => {
+  const [program] = readFileSync(join(root, 'examples/bot.mjs'), 'utf8').split('// Somebody talks')
+  const story = `
+    const ann = await connect('demo:ann')
+    await bot.request('leave', { topic: 'me' }) // so no news reaches it
+    await ann.subscribe(bot.user, { data: ({ from }) => from === bot.user && end(0) })
+    await ann.publish(bot.user, 'Hello')
+    bot.reconnect()
+    const end = (code) => node.close().then(() => process.exit(code))
+    setTimeout(end, 15_000, 1)`
+  const words = ['--input-type=module', '-e', program + story]
+  const { stderr, status } = spawnSync(process.execPath, words, { cwd: root, encoding: 'utf8' })
+  expect({ stderr, status }).toEqual({ stderr: '', status: 0 })
+})
+
 test(
   'stock-bot.mjs answers on both sides of the leap of a restore',
   { timeout: 90_000 },
