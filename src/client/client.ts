@@ -1,10 +1,11 @@
 import { Collector } from './collector.ts'
 import type { HistoryQuery } from './collector.ts'
 import { Feeds } from './feeds.ts'
+import { guarded } from './guarded.ts'
 import type { ClientEvents, ClientOptions, PublishOptions, SignUp } from './client-options.ts'
 import { LiveSession, type RequestOptions } from './live-session.ts'
 import { ifKnown, notSent, type CallOutcome } from './outcome.ts'
-import { secretFields } from './protocol.ts'
+import { secretFields, type GetRequest } from './protocol.ts'
 import type { Ctrl, Data, Info, Meta, Pres, Secret, ServerObject, RequestVerb } from './protocol.ts'
 import type { RequestAnswer } from './requests.ts'
 import { Subscription, type SubscribeOptions } from './subscription.ts'
@@ -17,7 +18,7 @@ export { Publisher } from './publisher.ts'
 export { newProducer } from './until-known.ts'
 export { textOf } from './text.ts'
 export type { CallOutcome, RequestAnswer, RequestOptions, Subscription, SubscribeOptions }
-export type { Ctrl, Data, HistoryQuery, Info, Meta, Pres }
+export type { Ctrl, Data, GetRequest, HistoryQuery, Info, Meta, Pres }
 export type { ClientEvents, ClientOptions, PublishOptions, SignUp }
 export type { WaitingMessage, ScheduleOptions }
 
@@ -42,12 +43,12 @@ export class FlotillaClient {
     this.#deps = deps
     this.#session = new LiveSession(options, deps, {
       resuming: () => this.#feeds.ready(),
-      ready: () => this.#events.ready?.(),
+      ready: () => guarded(() => this.#events.ready?.()),
       lost: (why) => {
         this.#feeds.lost()
-        this.#events.lost?.(why)
+        guarded(() => this.#events.lost?.(why))
       },
-      loggedOut: (why) => this.#events.loggedOut?.(why),
+      loggedOut: (why) => guarded(() => this.#events.loggedOut?.(why)),
       object: (object) => this.#receive(object),
     })
     this.#feeds = new Feeds(this.#session, deps)
@@ -90,18 +91,14 @@ export class FlotillaClient {
 
   async createAccount(account: SignUp): Promise<CallOutcome> {
     const { login, password, invitation, logIn = true } = account
-    const basic: Secret = { scheme: 'basic', login, password }
     const body = {
       user: 'new',
-      ...secretFields(basic),
       login: logIn,
       tags: account.tags,
       desc: account.public === undefined ? undefined : { public: account.public },
       cred: invitation === undefined ? undefined : [{ meth: 'invite', val: invitation }],
     }
-    const { outcome } = await this.request('acc', body)
-    if (logIn && outcome.code < 300) this.#session.keepLogin(outcome, basic)
-    return outcome
+    return await this.#login({ scheme: 'basic', login, password }, 'acc', body)
   }
 
   async login(login: string, password: string): Promise<CallOutcome> {
@@ -213,7 +210,7 @@ export class FlotillaClient {
   }
 
   /** Sends `{get}` and waits for one answer for each word of `query.what`. */
-  async get(topic: string, query: { readonly what: string }): Promise<RequestAnswer> {
+  async get(topic: string, query: GetRequest): Promise<RequestAnswer> {
     const answers = query.what.split(' ').filter((word) => word !== '').length
     return await this.request('get', { topic, ...query }, { answers })
   }
@@ -308,7 +305,8 @@ export class FlotillaClient {
 
   /** Sends `{set}`. Each part is carried out by itself: if one fails, so does the call, but the others may be done. */
   async set(topic: string, parts: object): Promise<RequestAnswer> {
-    return await this.request('set', { topic, ...parts }, { answers: Object.keys(parts).length })
+    const answers = Object.values(parts).filter((part) => part !== undefined).length
+    return await this.request('set', { topic, ...parts }, { answers })
   }
 
   /** The server tells only other sessions of deleted messages. Subscriptions of this client get them as `meta`. */
@@ -348,6 +346,8 @@ export class FlotillaClient {
     const answer = await new Promise<RequestAnswer>((resolve) =>
       this.#session.request(verb, body, options, resolve),
     )
+    // A new password ends the token and the password that are kept.
+    if (verb === 'acc' || verb === 'login') this.#session.keepLogin(answer.outcome, null)
     const { topic = '' } = body as { topic?: string }
     const [reader] = this.#feeds.of(topic)
     if (answer.outcome.text !== 'must attach first' || !reader) return answer
@@ -364,6 +364,7 @@ export class FlotillaClient {
   /** Ends everything. Requests that were sent end as unknown, others as failed. */
   close(): void {
     this.#session.close()
+    this.#feeds.close()
   }
 
   /** The server tells only other sessions that the topic has ended for the user. */
@@ -375,9 +376,9 @@ export class FlotillaClient {
     return outcome
   }
 
-  async #login(secret: Secret): Promise<CallOutcome> {
-    const { outcome } = await this.request('login', secretFields(secret))
-    if (outcome.code < 300) this.#session.keepLogin(outcome, secret)
+  async #login(secret: Secret, verb: RequestVerb = 'login', more = {}): Promise<CallOutcome> {
+    const { outcome } = await this.request(verb, { ...secretFields(secret), ...more })
+    this.#session.keepLogin(outcome, secret)
     return outcome
   }
 
@@ -385,12 +386,11 @@ export class FlotillaClient {
     const { ctrl, data, meta, pres, info } = object
     if (ctrl?.ts !== undefined) this.#lastTime = { ts: ctrl.ts, at: this.#deps.clock.monotonic() }
     if (data !== undefined) for (const collector of this.#collectors) collector.take(data)
+    const isLoose = this.#isLoose((data ?? meta ?? pres ?? info)?.topic ?? '') // before a handler stops
     this.#feeds.object(object)
-    if (ctrl !== undefined && ctrl.id === undefined) this.#events.ctrl?.(ctrl)
-    if (data !== undefined && this.#isLoose(data.topic)) this.#events.data?.(data)
-    if (meta !== undefined && this.#isLoose(meta.topic)) this.#events.meta?.(meta)
-    if (pres !== undefined && this.#isLoose(pres.topic)) this.#events.pres?.(pres)
-    if (info !== undefined && this.#isLoose(info.topic)) this.#events.info?.(info)
+    if (ctrl !== undefined && ctrl.id === undefined) guarded(() => this.#events.ctrl?.(ctrl))
+    for (const kind of isLoose ? (['data', 'meta', 'pres', 'info'] as const) : [])
+      if (object[kind]) guarded(() => this.#events[kind]?.(object[kind] as never))
   }
 
   #isLoose(topic: string): boolean {
