@@ -23,9 +23,9 @@ export class Cursor<M> {
   #target = 0
   /** Messages that arrived before one that is missing below them. */
   readonly #held = new Map<number, M>()
-  /** What the server calls deleted, above a message that is missing. A span may have millions of numbers. */
+  /** Spans of which nothing more will come: they are deleted, or history has given all. A span may have millions of numbers. */
   readonly #gone = new Set<SeqSpan>()
-  #isStopped = false
+  #state: 'open' | 'paused' | 'stopped' = 'open'
 
   /** `since`: the first wanted seq; null for everything from the moment of attaching. */
   constructor(since: number | null, deliver: (message: M) => void) {
@@ -60,9 +60,19 @@ export class Cursor<M> {
 
   /** From now on nothing is delivered or skipped, also if this is called during a delivery. */
   stop(): void {
-    this.#isStopped = true
+    this.#state = 'stopped'
     this.#held.clear()
     this.#gone.clear()
+  }
+
+  /** Until `goOn` nothing is delivered, skipped or missing. What arrives meanwhile is held. */
+  pause(): void {
+    if (this.#state === 'open') this.#state = 'paused'
+  }
+
+  goOn(): void {
+    if (this.#state === 'paused') this.#state = 'open'
+    this.#drain()
   }
 
   /** The server says that the messages low to hi - 1 are deleted, or hidden from this reader. */
@@ -85,7 +95,7 @@ export class Cursor<M> {
 
   /** Takes a message, whether it comes live or from history. */
   arrived(seq: number, message: M): void {
-    if (seq <= this.last || this.#isStopped) return
+    if (seq <= this.last || this.#state === 'stopped') return
     this.#target = Math.max(this.#target, seq)
     // If too many wait already, drop it. `#target` remembers that it exists, so it is fetched
     // later.
@@ -98,7 +108,7 @@ export class Cursor<M> {
    * missing.
    */
   missing(): SeqSpan | null {
-    if (this.#last === null || this.#last >= this.#target) return null
+    if (this.#last === null || this.#last >= this.#target || this.#state !== 'open') return null
     let before = Math.min(this.#target + 1, this.#last + 1 + pageSeqs)
     for (const seq of this.#held.keys()) if (seq < before) before = seq
     for (const { since } of this.#gone) if (since < before) before = since
@@ -109,37 +119,27 @@ export class Cursor<M> {
   fetched(span: SeqSpan): void {
     if (this.#last === null) return
     assert(span.since <= this.#last + 1, 'CLIENT-2', { ...span, last: this.#last })
-    this.#passTo(span.before - 1)
+    this.#gone.add(span)
     this.#drain()
   }
 
   #drain(): void {
-    while (this.#last !== null) {
+    while (this.#last !== null && this.#state === 'open') {
       const next = this.#last + 1
-      if (this.#held.has(next)) {
-        this.#release(next)
+      const message = this.#held.get(next)
+      if (message !== undefined) {
+        this.#held.delete(next)
+        this.#last = next
+        this.#deliver(message)
         continue
       }
       const gone = [...this.#gone].find(({ since }) => since <= next)
       if (gone === undefined) return
-      this.#gone.delete(gone)
-      this.#passTo(gone.before - 1)
+      // What has arrived inside the span is delivered all the same.
+      const before = Math.min(gone.before, ...this.#held.keys())
+      if (before === gone.before) this.#gone.delete(gone)
+      this.#last = Math.max(this.#last, before - 1)
     }
-  }
-
-  /** Delivers what has arrived up to `last`, and skips the rest. */
-  #passTo(last: number): void {
-    const due = [...this.#held.keys()].filter((seq) => seq <= last)
-    for (const seq of due.toSorted((a, b) => a - b)) this.#release(seq)
-    if (!this.#isStopped) this.#last = Math.max(this.last, last)
-  }
-
-  #release(seq: number): void {
-    const message = this.#held.get(seq)
-    if (message === undefined) return
-    this.#held.delete(seq)
-    this.#last = seq
-    this.#deliver(message)
   }
 }
 

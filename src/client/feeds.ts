@@ -30,6 +30,7 @@ export class Feeds {
     if (!Number.isSafeInteger(subscription.lastSeq))
       return done(outcomeOf({ code: 400, text: 'since must be a whole number' }))
     this.#add(subscription)
+    subscription.wentOn = () => this.#fetch(subscription)
     this.#attach(subscription, (outcome) => {
       if (outcome.kind !== 'ok') this.drop(subscription)
       done(outcome)

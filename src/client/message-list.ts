@@ -59,7 +59,7 @@ export class MessageList {
   /** Calls `changed` after each change. Returns how to end that. */
   readonly subscribe = (changed: () => void): (() => void) => {
     // The same function may come twice.
-    const listener = (): void => guarded(changed)
+    const listener = (): void => void guarded(changed)
     this.#listeners.add(listener)
     if (this.#listeners.size === 1) void this.#read(++this.#turn)
     return () => {

@@ -40,6 +40,8 @@ export class Subscription {
   isAttaching = false
   /** True once it was attached. Only then does a reconnect attach it again. */
   wasAttached = false
+  /** Deliveries go on after a handler has thrown, so a fetch may be due. */
+  wentOn?: () => void
   readonly handlers: SubscribeOptions
   readonly #cursor: Cursor<Data>
   /** The span that is being fetched. Live messages inside it count as part of the answer. */
@@ -49,9 +51,7 @@ export class Subscription {
     this.topic = topic
     this.visited = topic.includes('://') ? topic : null
     this.handlers = options
-    this.#cursor = new Cursor<Data>(options.since ?? null, (data) =>
-      guarded(() => options.data?.(data)),
-    )
+    this.#cursor = new Cursor<Data>(options.since ?? null, (data) => this.#deliver(data))
   }
 
   /** The last seq that was delivered, or skipped as deleted; 0 if there is none. */
@@ -112,5 +112,15 @@ export class Subscription {
     this.#fetching = null
     if (isWhole) this.#cursor.fetched(span)
     return true
+  }
+
+  /** The error of a handler comes before the next message. A program that it ends has then noted no later seq, and begins again with this one. */
+  #deliver(data: Data): void {
+    if (guarded(() => this.handlers.data?.(data))) return
+    this.#cursor.pause()
+    queueMicrotask(() => {
+      this.#cursor.goOn()
+      this.wentOn?.()
+    })
   }
 }

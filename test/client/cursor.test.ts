@@ -122,6 +122,8 @@ describe('a cursor', () => {
       fc.constant({ kind: 'reconnect' as const }),
       fc.record({ kind: fc.constant('delete' as const), at: fc.nat(200) }),
       fc.constant({ kind: 'fetch' as const }),
+      fc.constant({ kind: 'pause' as const }),
+      fc.constant({ kind: 'go on' as const }),
     )
     fc.assert(
       fc.property(
@@ -145,8 +147,11 @@ describe('a cursor', () => {
               if (e.again && !e.lost) arrive(top)
             } else if (e.kind === 'reconnect') c.attached(top)
             else if (e.kind === 'fetch') fetch()
+            else if (e.kind === 'pause') c.pause()
+            else if (e.kind === 'go on') c.goOn()
             else stored.delete(1 + (e.at % (top + 1)))
           }
+          c.goOn()
           c.attached(top)
           while (fetch());
           for (let n = 1; n < seen.length; n++) {

@@ -43,6 +43,25 @@ test.for(['data', 'attached'])('a handler for %s that throws holds up nobody', a
   expect([seen, uncaught[0]]).toEqual([[1, 2], bug])
 })
 
+test('a program that ends with the error of a handler has got no later message, and one that goes on gets all', async () => {
+  cluster.resumes = false
+  await logIn()
+  const seen: (readonly [seq: number, errors: number])[] = []
+  await client.subscribe('slf', {
+    data: ({ seq }) => {
+      seen.push([seq, uncaught.length])
+      if (seq === 1) fail()
+    },
+  })
+  // 1 and 3 are holes. When 1 has come, nothing else makes the client look for 3.
+  for (const seq of [1, 3]) {
+    cluster.topic('slf').messages.push({ seq, from: 'usrBen', content: 'a hole' })
+    cluster.publish('slf', 'usrBen', 'held')
+  }
+  await vi.waitFor(() => expect(seen).toHaveLength(4), 3_000)
+  expect(seen).toEqual([1, 2, 3, 4].map((seq) => [seq, seq === 1 ? 0 : 1]))
+})
+
 test.for(['ready', 'lost', 'loggedOut'])(
   'a client comes back although its handler for %s throws',
   async (name) => {
