@@ -98,8 +98,8 @@ export class Cursor<M> {
     if (seq <= this.last || this.#state === 'stopped') return
     this.#target = Math.max(this.#target, seq)
     // If too many wait already, drop it. `#target` remembers that it exists, so it is fetched
-    // later.
-    if (seq === this.last + 1 || this.#held.size < maxHeld) this.#held.set(seq, message)
+    // later. The next page always has room: `fetched` skips what is not here of it.
+    if (seq <= this.last + pageSeqs || this.#held.size < maxHeld) this.#held.set(seq, message)
     this.#drain()
   }
 

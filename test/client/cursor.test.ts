@@ -116,6 +116,18 @@ describe('a cursor', () => {
     expect(() => c.fetched({ since: 5, before: 9 })).toThrow(BrokenInvariant)
   })
 
+  test('a page of history has room, however many live messages wait behind the hole', () => {
+    const { seen, cursor: c, arrive } = cursor(1)
+    const all = Array.from({ length: 3_000 }, (_, i) => i + 1)
+    arrive(...all.slice(250))
+    for (let span = c.missing(); span !== null; span = c.missing()) {
+      // History gives the newest first.
+      arrive(...all.slice(span.since - 1, span.before - 1).toReversed())
+      c.fetched(span)
+    }
+    expect(seen).toEqual(all)
+  })
+
   test('whatever order, losses, repeats and deletions: each existing seq once, rising', () => {
     const event = fc.oneof(
       fc.record({ kind: fc.constant('live' as const), lost: fc.boolean(), again: fc.boolean() }),
