@@ -1,6 +1,6 @@
 import { ChatClient, endOfTopic } from '../client/chat-client.ts'
 import type { Account } from '../client/chat-client.ts'
-import type { CallResult } from '../client/connection.ts'
+import type { CallResult, ClientAddress } from '../client/connection.ts'
 import { newAccount } from '../client/new-account.ts'
 import { CouldNotRun } from '../could-not-run.ts'
 import { sleep } from '../sleep.ts'
@@ -21,15 +21,17 @@ const signUpCure =
   'with uses left: flotilla invite new --uses 1000'
 
 /** Makes `count` accounts. Rejects with CouldNotRun when the healthy cluster does not let us. */
-export async function makeSeats(context: WorkloadContext, count: number): Promise<Seat[]> {
+export async function makeSeats({ world, prng }: WorkloadContext, count: number): Promise<Seat[]> {
   const seats: Seat[] = []
-  for (let i = 0; i < count; i++) seats.push(await makeSeat(context, newAccount(`jepsen${i}x`)))
+  const anyNode = (): ClientAddress => world.clientAddress(prng.pick(world.nodes))
+  for (let i = 0; i < count; i++) seats.push(await makeSeat(newAccount(`jepsen${i}x`), anyNode))
   return seats
 }
 
-function makeSeat({ world, prng }: WorkloadContext, account: Account): Promise<Seat> {
+/** `where` is asked for each attempt. Rejects with CouldNotRun. */
+export function makeSeat(account: Account, where: () => ClientAddress): Promise<Seat> {
   return insist(`create the account ${account.login}`, async (onRefused) => {
-    const address = world.clientAddress(prng.pick(world.nodes))
+    const address = where()
     const client = await ChatClient.open(address, 5_000, { onRefused })
     if (!client) return undefined
     const made = await client.createAccount(account)

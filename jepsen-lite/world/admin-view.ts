@@ -56,6 +56,13 @@ interface MembersReport {
   }[]
 }
 
+interface TraceReport {
+  readonly messages: readonly {
+    readonly seq: number
+    readonly hops: readonly { readonly node: string; readonly hop: string }[]
+  }[]
+}
+
 interface DigestReport {
   readonly groups: readonly {
     readonly group: number
@@ -105,6 +112,18 @@ export class AdminView {
     const path = `/v1/locate?topic=${encodeURIComponent(topic)}`
     const found = await this.#json<{ readonly partition: number }>(path)
     return found === undefined ? undefined : groupName(found.partition)
+  }
+
+  /** By seq, the member that took each message from its client, since the first question about this topic. */
+  async entrances(topic: string): Promise<Map<number, string | undefined> | undefined> {
+    const trace = await this.#json<TraceReport>(`/v1/trace?topic=${encodeURIComponent(topic)}`)
+    if (trace === undefined) return undefined
+    return new Map(
+      trace.messages.map(({ seq, hops }) => [
+        seq,
+        hops.find(({ hop }) => hop === 'forwarded')?.node,
+      ]),
+    )
   }
 
   async digest(): Promise<DigestReport | undefined> {

@@ -6,6 +6,7 @@ import type { OpDraft } from '../op.ts'
 import type { Prng } from '../prng.ts'
 import { LinkProxy } from '../proxy/link-proxy.ts'
 import { sleep } from '../sleep.ts'
+import { proveAddresses } from './address-proof.ts'
 import { AdminView, factsOf } from './admin-view.ts'
 import { commandNames, splitAddress } from './attach-file.ts'
 import type { AttachFile, NodeCommandName, NodeCommands } from './attach-file.ts'
@@ -115,6 +116,8 @@ export class AttachedWorld implements World {
       })
       await tryDoor(this.directAddress(node.name))
     }
+    const all = [...this.#byName.values()]
+    await proveAddresses(all.map(({ name, view }) => ({ client: this.directAddress(name), view })))
   }
 
   /** The cluster stays; what we did to it does not. Rejects with CouldNotRun, naming what could not be undone. */

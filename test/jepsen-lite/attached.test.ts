@@ -37,6 +37,15 @@ let nodes: AttachFile['nodes'] = []
 let token: string | undefined
 /** Nodes that do not say that they are alive. */
 const down = new Set<string>()
+/** By the name of a node: where its trace says that messages came in, if not there. Null: it has seen none. */
+const entrances = new Map<string, string | null>()
+
+function traceOf(name: string): object {
+  const node = entrances.has(name) ? entrances.get(name) : name
+  const hops = [{ node, hop: 'forwarded' }]
+  const messages = Array.from({ length: node === null ? 0 : 9 }, (_, i) => ({ seq: i + 1, hops }))
+  return { messages }
+}
 
 function adminOf(name: string): Server {
   const admin = createServer((request, response) => {
@@ -52,6 +61,7 @@ function adminOf(name: string): Server {
     response.setHeader('content-type', 'application/json')
     if (request.url === '/healthz' && down.has(name)) return response.destroy()
     if (request.url === '/v1/ring') return response.end('{"copies":2,"partitions":[]}')
+    if (request.url?.startsWith('/v1/trace')) return response.end(JSON.stringify(traceOf(name)))
     if (request.url !== '/v1/status') return response.end('{}')
     if (token !== undefined && request.headers.authorization !== `Bearer ${token}`)
       return response.writeHead(401).end('{}')
@@ -172,6 +182,31 @@ test.for<[string, () => Partial<AttachFile>, RegExp]>([
 ])('a file that does not fit the cluster is refused at the start: %s', ([, more, says]) =>
   expectRefusal(cluster(undefined, more()).start(), says),
 )
+
+test.for<[string | null, string]>([
+  [null, 'the `client` of b, took a message that the cluster of its `admin` has not seen'],
+  ['c', 'the `client` of b, leads to c'],
+  ['c-e1', 'leads to c-e1'],
+  ['door', 'leads to door'],
+])('a client address of b whose messages come in at %s is refused', ([entrance, says]) => {
+  entrances.set('b', entrance)
+  onTestFinished(() => entrances.clear())
+  return expectRefusal(cluster(undefined).start(), says)
+})
+
+test('an edge beside a node stands for that node', async () => {
+  entrances.set('b', 'b-e12')
+  onTestFinished(() => entrances.clear())
+  await expect(cluster(undefined).start()).resolves.toBeUndefined()
+})
+
+test('client addresses of two clusters are refused', async () => {
+  const other = await ToyServer.start()
+  onTestFinished(() => other.stop())
+  const mixed = nodes.with(2, { ...nodes[2]!, client: `127.0.0.1:${other.address.port}` })
+  const start = cluster(undefined, { nodes: mixed }).start()
+  await expectRefusal(start, /the `client` of c, takes no message .*401/)
+})
 
 test('the cluster tells how many replicas are due', async () => {
   const world = cluster(undefined)
