@@ -87,8 +87,8 @@ export class AdminView {
     this.#deadlineMs = deadlineMs
   }
 
-  async isAlive(): Promise<boolean> {
-    return (await this.#get('/healthz'))?.ok === true
+  async isAlive(withinMs = this.#deadlineMs): Promise<boolean> {
+    return (await this.#get('/healthz', withinMs))?.ok === true
   }
 
   async isReady(): Promise<boolean> {

@@ -25,6 +25,8 @@ const adminDeadlineMs = 2_000
 /** A command may be done when its signal is sent. So often we look whether the node has gone, so many ms apart. */
 const endLooks = 30
 const lookMs = 100
+/** A paused node must be silent for so long, ms. Each pause and each stall lasts that much longer. */
+const muteMs = 300
 /** A node answers so soon after its remedy, though it need not serve yet. Above: the remedy has failed. */
 const usualBackWithinMs = 30_000
 /** What hostile users send stays on disks that are not ours. The bytes are enough for each attack to prepare. */
@@ -37,6 +39,8 @@ interface AttachedNode {
   readonly commands: NodeCommands
   /** What undoes the harm done to it. Owed from before the harm begins until it has succeeded. */
   readonly owed: Set<Remedy>
+  /** The start of it that a command seems to have ended, and that command; until it is back. */
+  ended?: { readonly boot: string; readonly by: NodeCommandName } | undefined
   /** Settles when its last command is over. */
   last: Promise<unknown>
 }
@@ -246,7 +250,7 @@ export class AttachedWorld implements World {
     return this.#inTurn(name, async (node) => {
       if (this.#stopping) throw new CouldNotRun('the run is being stopped')
       node.owed.add(remedy)
-      await (remedy === 'restart' ? end(node, how) : run(node, how))
+      await (remedy === 'restart' ? end(node, how) : hold(node))
     })
   }
 
@@ -257,6 +261,7 @@ export class AttachedWorld implements World {
       // A node that is owed the other remedy, too, cannot answer yet.
       if (node.owed.size === 1) await awaitBack(node, remedy, this.#backWithinMs)
       node.owed.delete(remedy)
+      if (node.owed.size === 0) await expectNewStart(node)
     })
   }
 
@@ -286,6 +291,26 @@ async function end(node: AttachedNode, name: NodeCommandName): Promise<void> {
       throw new CouldNotRun(`${node.name} still runs after "${node.commands[name]}"`)
     await sleep(lookMs)
   }
+  if (before !== undefined) node.ended = { boot: before, by: name }
+}
+
+/** A node that was only slow, or out of our reach, has looked like a dead one. */
+async function expectNewStart(node: AttachedNode): Promise<void> {
+  const { ended } = node
+  node.ended = undefined
+  if (ended && (await node.view.status())?.node.bootId === ended.boot)
+    throw new CouldNotRun(
+      `${node.name} has run all the time, in spite of "${node.commands[ended.by]}". That command must end its process`,
+    )
+}
+
+/** Faults of several steps do not look at each pause, and `everything` is content with the effect of one fault in two. */
+async function hold(node: AttachedNode): Promise<void> {
+  await run(node, 'pause')
+  if (await node.view.isAlive(muteMs))
+    throw new CouldNotRun(
+      `${node.name} still answers after "${node.commands.pause}". That command must stop its process before it ends`,
+    )
 }
 
 /** A remedy may succeed and bring nobody back; that must not pass for a node that fails to recover. */

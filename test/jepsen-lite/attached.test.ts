@@ -37,6 +37,9 @@ let nodes: AttachFile['nodes'] = []
 let token: string | undefined
 /** Nodes that do not say that they are alive. */
 const down = new Set<string>()
+/** Commands after which a node answers nothing, and answers again. */
+const pause = `touch ${folder}/{node}.paused`
+const resume = `rm -f ${folder}/{node}.paused`
 /** By the name of a node: where its trace says that messages came in, if not there. Null: it has seen none. */
 const entrances = new Map<string, string | null>()
 
@@ -59,6 +62,7 @@ function adminOf(name: string): Server {
       learners: [],
     }
     response.setHeader('content-type', 'application/json')
+    if (existsSync(`${folder}/${name}.paused`)) return response.destroy()
     if (request.url === '/healthz' && down.has(name)) return response.destroy()
     if (request.url === '/v1/ring') return response.end('{"copies":2,"partitions":[]}')
     if (request.url?.startsWith('/v1/trace')) return response.end(JSON.stringify(traceOf(name)))
@@ -260,8 +264,8 @@ test('commands are run for the node, and what is left broken is mended at the en
     kill: say('kill'),
     terminate: say('terminate'),
     restart: say('restart'),
-    pause: say('pause'),
-    resume: say('resume'),
+    pause: `${pause}; ${say('pause')}`,
+    resume: `${resume}; ${say('resume')}`,
   })
   await world.start()
   expect(world.versions).toMatchObject({ server: '1.2.3' })
@@ -287,7 +291,7 @@ test('a command that fails ends the run with what it said', async () => {
 
 test('a remedy that fails is tried again at the end, keeps no other from being tried, and is named', async () => {
   rmSync(done, { force: true })
-  const world = cluster({ pause: 'true', resume: `echo {node} >> ${done}; test {node} != a` })
+  const world = cluster({ pause, resume: `${resume}; echo {node} >> ${done}; test {node} != a` })
   await world.start()
   await world.pause('a')
   await world.pause('b')
@@ -299,8 +303,8 @@ test('a remedy that fails is tried again at the end, keeps no other from being t
 test('once the end has begun, no node is harmed any more', async () => {
   rmSync(done, { force: true })
   const world = cluster({
-    pause: `echo pause {node} >> ${done}`,
-    resume: `echo resume {node} >> ${done}`,
+    pause: `${pause}; echo pause {node} >> ${done}`,
+    resume: `${resume}; echo resume {node} >> ${done}`,
   })
   await world.start()
   await world.pause('a')
@@ -311,7 +315,7 @@ test('once the end has begun, no node is harmed any more', async () => {
 })
 
 test('the signals of the terminal reach no command, nor what it starts: it leads a process group', async () => {
-  const world = cluster({ pause: 'kill -0 -$$', resume: 'true' })
+  const world = cluster({ pause: `${pause}; kill -0 -$$`, resume })
   await world.start()
   await expect(world.pause('a')).resolves.toBeUndefined()
   await world.stop()
@@ -337,6 +341,26 @@ test('a command that succeeds and ends no process ends the run', async () => {
   await expect(world.kill('b')).rejects.toThrow('b still runs after "true"')
   await world.stop()
 }, 30_000)
+
+test.for(['pause', 'stall'] as const)(
+  'a %s whose command succeeds and holds another node ends the run',
+  async (fault) => {
+    const onC = (command: string): string => command.replace('{node}', 'c')
+    const world = cluster({ pause: onC(pause), resume: onC(resume) })
+    await world.start()
+    await expectRefusal(world[fault]('b', 1), 'b still answers after "touch')
+    await world.stop()
+    expect(await world.isAlive('c')).toBe(true)
+  },
+)
+
+test('a kill that only makes a node mute for a while ends the run, when the same process is back', async () => {
+  const world = cluster({ kill: pause, restart: resume })
+  await world.start()
+  await world.kill('b')
+  await expectRefusal(world.restart('b'), 'b has run all the time, in spite of "touch')
+  await world.stop()
+})
 
 test.for([
   ['{', /JSON/],
