@@ -51,7 +51,9 @@ interface AttachedNode {
  * or paused runs again.
  */
 export class AttachedWorld implements World {
-  readonly nodes: readonly string[]
+  /** From the start on without the edges of the file: with them, a majority of nodes might be none of any partition. */
+  nodes: readonly string[]
+  edges: readonly string[] = []
   readonly out: ReadonlySet<string> = new Set()
   readonly hostileBound = hostileBound
   versions: Readonly<Record<string, string>> = {}
@@ -93,12 +95,15 @@ export class AttachedWorld implements World {
 
   async start(): Promise<void> {
     if (this.#file.ca !== undefined) trust(readAuthority(this.#file.ca))
+    const listed = this.#file.nodes.map(({ name }) => name)
     for (const node of this.#file.nodes) {
       const [targetHost, targetPort] = splitAddress(node.client)
       const random = this.#prng.split(`client→${node.name}`)
       const view = new AdminView(node.admin, adminDeadlineMs, process.env['FLOTILLA_ADMIN_TOKEN'])
       const status = await statusOf(node, view)
-      const holders = holdersOf(status, this.nodes)
+      const holders = holdersOf(status, listed)
+      this.nodes = listed.filter((name) => holders.includes(name))
+      this.edges = listed.filter((name) => !holders.includes(name))
       const copies = (await view.ring())?.copies ?? this.#file.replicas ?? 3
       this.#replicas = Math.min(copies, holders.length)
       if (this.#byName.size === 0)
@@ -221,25 +226,29 @@ export class AttachedWorld implements World {
   }
 
   roles(): Promise<Roles> {
-    return rolesOf([...this.#byName.values()])
+    return rolesOf(this.#holders)
   }
 
   zones(): Promise<Zones> {
-    return zonesBy([...this.#byName.values()])
+    return zonesBy(this.#holders)
   }
 
   async locate(topic: string): Promise<string | undefined> {
-    return locateBy([...this.#byName.values()], topic)
+    return locateBy(this.#holders, topic)
   }
 
   async observe(final: boolean): Promise<OpDraft[]> {
     const facts = await Promise.all(
-      [...this.#byName.values()].map(async ({ name, view }) => {
+      this.#holders.map(async ({ name, view }) => {
         const [status, ring] = await Promise.all([view.status(), view.ring()])
         return factsOf(name, status, ring, { final, replicas: this.#replicas })
       }),
     )
     return facts.flat()
+  }
+
+  get #holders(): AttachedNode[] {
+    return this.nodes.map((name) => this.#node(name))
   }
 
   #command(node: NodeCommands, name: NodeCommandName): string | undefined {

@@ -13,7 +13,7 @@ import { Attackers } from '../../jepsen-lite/hostile/attackers.ts'
 import { hostile } from '../../jepsen-lite/nemesis/hostile.ts'
 import { nemeses } from '../../jepsen-lite/nemesis/registry.ts'
 import { Prng } from '../../jepsen-lite/prng.ts'
-import { makeSeats } from '../../jepsen-lite/workload/seats.ts'
+import { doorsOf, makeSeats } from '../../jepsen-lite/workload/seats.ts'
 import type { WorkloadContext } from '../../jepsen-lite/workload/workload.ts'
 import { readAttachFile } from '../../jepsen-lite/world/attach-file.ts'
 import type { AttachFile } from '../../jepsen-lite/world/attach-file.ts'
@@ -202,6 +202,19 @@ test('an edge beside a node stands for that node', async () => {
   entrances.set('b', 'b-e12')
   onTestFinished(() => entrances.clear())
   await expect(cluster(undefined).start()).resolves.toBeUndefined()
+})
+
+test('an edge in the file takes clients, and does not count when faults choose a node or a majority', async () => {
+  const admin = adminOf('door')
+  onTestFinished(() => void admin.close())
+  await once(admin, 'listening')
+  const { port } = admin.address() as AddressInfo
+  const door = { ...nodes[0]!, name: 'door', admin: `127.0.0.1:${port}` }
+  const world = cluster(undefined, { nodes: [door, ...nodes] })
+  await world.start()
+  expect(world.nodes).toEqual(names)
+  expect(doorsOf(world)).toEqual([...names, 'door'])
+  expect([...(await world.roles()).led.keys()]).toEqual(names)
 })
 
 test('client addresses of two clusters are refused', async () => {
