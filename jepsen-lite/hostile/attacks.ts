@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { Connection } from '../client/connection.ts'
 import type { CallResult, ClientAddress } from '../client/connection.ts'
-import { newAccount } from '../client/new-account.ts'
+import { accountMark, newAccount } from '../client/new-account.ts'
 import { tlsOptions } from '../client/trust.ts'
 import { sleep } from '../sleep.ts'
 
@@ -57,7 +57,10 @@ export const attacks = {
     ask(connection, 'get', { topic: 'me', what: 'sub' }),
   ),
   'new names': residents(1, 16, meetPeople, (connection) =>
-    ask(connection, 'set', { topic: 'me', desc: { public: { fn: `x${Math.random()}` } } }),
+    ask(connection, 'set', {
+      topic: 'me',
+      desc: { public: { fn: `${accountMark}${Math.random()}` } },
+    }),
   ),
   'pages of history': residents(2, 8, fillGroup, (connection, topic) =>
     ask(connection, 'get', { topic, what: 'data', data: { limit: pageSize } }),
@@ -243,7 +246,12 @@ async function greet(
  * Returns the user; undefined if it was refused.
  */
 async function comeIn(connection: Connection): Promise<string | undefined> {
-  const body = { user: 'new', scheme: 'anonymous', login: true, desc: { public: face('x') } }
+  const body = {
+    user: 'new',
+    scheme: 'anonymous',
+    login: true,
+    desc: { public: face(accountMark) },
+  }
   const made = await ask(connection, 'acc', body)
   const { user } = (made.outcome === 'ok' ? made : await signUp(connection)).params
   return typeof user === 'string' ? user : undefined

@@ -1,6 +1,6 @@
 import { ChatClient } from '../client/chat-client.ts'
 import type { Account } from '../client/chat-client.ts'
-import { newPassword } from '../client/new-account.ts'
+import { accountMark, newPassword } from '../client/new-account.ts'
 import type { Prng } from '../prng.ts'
 import { sleep } from '../sleep.ts'
 import type { Answer } from './lane.ts'
@@ -27,7 +27,7 @@ export class LoginLane {
     this.#context = context
     this.#name = name
     this.#prng = prng
-    this.#prefix = `jlogin${salt}n`
+    this.#prefix = `${accountMark}${salt}n`
   }
 
   async run(until: Deadline): Promise<void> {

@@ -24,7 +24,7 @@ const signUpCure =
 export async function makeSeats({ world, prng }: WorkloadContext, count: number): Promise<Seat[]> {
   const seats: Seat[] = []
   const anyNode = (): ClientAddress => world.clientAddress(prng.pick(world.nodes))
-  for (let i = 0; i < count; i++) seats.push(await makeSeat(newAccount(`jepsen${i}x`), anyNode))
+  for (let i = 0; i < count; i++) seats.push(await makeSeat(newAccount(`${i}x`), anyNode))
   return seats
 }
 

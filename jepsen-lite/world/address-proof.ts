@@ -24,7 +24,7 @@ export interface NodeAddresses {
  */
 export async function proveAddresses(nodes: readonly NodeAddresses[]): Promise<void> {
   const { client: first } = nodes[0] as NodeAddresses
-  const seat = await makeSeat(newAccount('jepsen'), () => first)
+  const seat = await makeSeat(newAccount(), () => first)
   const owner = await insist('log in', async (onRefused) => {
     const client = await ChatClient.open(first, callDeadlineMs, { onRefused })
     if ((await client?.resume(seat.token))?.outcome === 'ok') return client

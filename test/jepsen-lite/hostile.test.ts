@@ -163,3 +163,25 @@ test('every attack gets something done at a real node, which goes on serving', a
     await cluster[Symbol.asyncDispose]()
   }
 }, 150_000)
+
+test.for(['sign-ups', 'new names'] as const)(
+  'whoever cleans up after %s finds the accounts by the word jepsen',
+  async (name) => {
+    const toy = await ToyServer.start()
+    onTestFinished(() => toy.stop())
+    const over = new AbortController()
+    const shown: string[] = []
+    await attacks[name]({
+      addresses: [toy.address],
+      over: over.signal,
+      belongings: 1,
+      prepared: async () => undefined,
+      count: () => over.abort(),
+      onCall(text) {
+        const { acc, set } = JSON.parse(text)
+        if (acc ?? set) shown.push((acc ?? set).desc.public.fn)
+      },
+    })
+    expect(new Set(shown.map((fn) => fn.slice(0, 6)))).toEqual(new Set(['jepsen']))
+  },
+)
