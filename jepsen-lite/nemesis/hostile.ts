@@ -37,11 +37,16 @@ export async function attack(
     async carryOut() {
       await attackers.atWork([lastToBegin], startDeadlineMs)
     },
-    async effect() {
-      const acts = Object.entries(attackers.counts).filter(([, count]) => count > 0)
-      if (!acts.some(([name]) => name === lastToBegin)) return undefined
-      return acts.map(([name, count]) => `${count} ${name}`).join(', ')
-    },
+    effect: async () => effectOf(attackers.counts),
     stop: () => attackers.stop(),
   }
+}
+
+/** Attacks that prepare for long may never begin in their turn; a valid run says nothing about them. */
+export function effectOf(counts: Readonly<Record<string, number>>): string | undefined {
+  const acts = Object.entries(counts).filter(([, count]) => count > 0)
+  if (!acts.some(([name]) => name === lastToBegin)) return undefined
+  const done = acts.map(([name, count]) => `${count} ${name}`).join(', ')
+  const idle = Object.keys(counts).filter((name) => counts[name] === 0)
+  return idle.length === 0 ? done : `${done}; not begun by then: ${idle.join(', ')}`
 }

@@ -3,6 +3,7 @@ import { defaultCheckOptions } from '../../jepsen-lite/checker/checker.ts'
 import { fairness } from '../../jepsen-lite/checker/fairness.ts'
 import { revocation } from '../../jepsen-lite/checker/revocation.ts'
 import { attacks, bounded } from '../../jepsen-lite/hostile/attacks.ts'
+import { effectOf } from '../../jepsen-lite/nemesis/hostile.ts'
 import type { Op } from '../../jepsen-lite/op.ts'
 import { History } from '../../jepsen-lite/operations.ts'
 import { developmentApiKey } from '../../jepsen-lite/world/cluster-config.ts'
@@ -128,6 +129,12 @@ test('a bounded attack ends by itself, with the message that reaches its bound',
   })
   expect(stored).toBe(10)
 })
+
+test.for([
+  [{ guesses: 4, 'long messages': 0 }, undefined],
+  [{ guesses: 4, 'long messages': 2 }, '4 guesses, 2 long messages'],
+  [{ searches: 0, 'long messages': 2 }, '2 long messages; not begun by then: searches'],
+] as const)('the effect of %j is %s', ([counts, says]) => expect(effectOf(counts)).toBe(says))
 
 // Needs `npm run build`.
 test('every attack gets something done at a real node, which goes on serving', async () => {
