@@ -27,8 +27,12 @@ export async function proveAddresses(nodes: readonly NodeAddresses[]): Promise<v
   const seat = await makeSeat(newAccount(), () => first)
   const owner = await insist('log in', async (onRefused) => {
     const client = await ChatClient.open(first, callDeadlineMs, { onRefused })
-    if ((await client?.resume(seat.token))?.outcome === 'ok') return client
-    return void client?.close()
+    if (!client) return undefined
+    const { outcome, error = '' } = await client.resume(seat.token)
+    if (outcome === 'ok') return client
+    onRefused(error)
+    client.close()
+    return undefined
   })
   try {
     const topic = await insist('create a group', async () => (await owner.createGroup('t')).topic)
