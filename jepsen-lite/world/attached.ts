@@ -6,6 +6,7 @@ import type { OpDraft } from '../op.ts'
 import type { Prng } from '../prng.ts'
 import { LinkProxy } from '../proxy/link-proxy.ts'
 import { sleep } from '../sleep.ts'
+import { proveAddresses } from './address-proof.ts'
 import { AdminView, factsOf } from './admin-view.ts'
 import { commandNames, splitAddress } from './attach-file.ts'
 import type { AttachFile, NodeCommandName, NodeCommands } from './attach-file.ts'
@@ -24,6 +25,8 @@ const adminDeadlineMs = 2_000
 /** A command may be done when its signal is sent. So often we look whether the node has gone, so many ms apart. */
 const endLooks = 30
 const lookMs = 100
+/** A paused node must be silent for so long, ms. Each pause and each stall lasts that much longer. */
+const muteMs = 300
 /** A node answers so soon after its remedy, though it need not serve yet. Above: the remedy has failed. */
 const usualBackWithinMs = 30_000
 /** What hostile users send stays on disks that are not ours. The bytes are enough for each attack to prepare. */
@@ -36,6 +39,8 @@ interface AttachedNode {
   readonly commands: NodeCommands
   /** What undoes the harm done to it. Owed from before the harm begins until it has succeeded. */
   readonly owed: Set<Remedy>
+  /** The start of it that a command seems to have ended, and that command; until it is back. */
+  ended?: { readonly boot: string; readonly by: NodeCommandName } | undefined
   /** Settles when its last command is over. */
   last: Promise<unknown>
 }
@@ -46,7 +51,9 @@ interface AttachedNode {
  * or paused runs again.
  */
 export class AttachedWorld implements World {
-  readonly nodes: readonly string[]
+  /** From the start on without the edges of the file: with them, a majority of nodes might be none of any partition. */
+  nodes: readonly string[]
+  edges: readonly string[] = []
   readonly out: ReadonlySet<string> = new Set()
   readonly hostileBound = hostileBound
   versions: Readonly<Record<string, string>> = {}
@@ -88,12 +95,15 @@ export class AttachedWorld implements World {
 
   async start(): Promise<void> {
     if (this.#file.ca !== undefined) trust(readAuthority(this.#file.ca))
+    const listed = this.#file.nodes.map(({ name }) => name)
     for (const node of this.#file.nodes) {
       const [targetHost, targetPort] = splitAddress(node.client)
       const random = this.#prng.split(`client→${node.name}`)
       const view = new AdminView(node.admin, adminDeadlineMs, process.env['FLOTILLA_ADMIN_TOKEN'])
       const status = await statusOf(node, view)
-      const holders = holdersOf(status, this.nodes)
+      const holders = holdersOf(status, listed)
+      this.nodes = listed.filter((name) => holders.includes(name))
+      this.edges = listed.filter((name) => !holders.includes(name))
       const copies = (await view.ring())?.copies ?? this.#file.replicas ?? 3
       this.#replicas = Math.min(copies, holders.length)
       if (this.#byName.size === 0)
@@ -115,6 +125,8 @@ export class AttachedWorld implements World {
       })
       await tryDoor(this.directAddress(node.name))
     }
+    const all = [...this.#byName.values()]
+    await proveAddresses(all.map(({ name, view }) => ({ client: this.directAddress(name), view })))
   }
 
   /** The cluster stays; what we did to it does not. Rejects with CouldNotRun, naming what could not be undone. */
@@ -214,25 +226,29 @@ export class AttachedWorld implements World {
   }
 
   roles(): Promise<Roles> {
-    return rolesOf([...this.#byName.values()])
+    return rolesOf(this.#holders)
   }
 
   zones(): Promise<Zones> {
-    return zonesBy([...this.#byName.values()])
+    return zonesBy(this.#holders)
   }
 
   async locate(topic: string): Promise<string | undefined> {
-    return locateBy([...this.#byName.values()], topic)
+    return locateBy(this.#holders, topic)
   }
 
   async observe(final: boolean): Promise<OpDraft[]> {
     const facts = await Promise.all(
-      [...this.#byName.values()].map(async ({ name, view }) => {
+      this.#holders.map(async ({ name, view }) => {
         const [status, ring] = await Promise.all([view.status(), view.ring()])
         return factsOf(name, status, ring, { final, replicas: this.#replicas })
       }),
     )
     return facts.flat()
+  }
+
+  get #holders(): AttachedNode[] {
+    return this.nodes.map((name) => this.#node(name))
   }
 
   #command(node: NodeCommands, name: NodeCommandName): string | undefined {
@@ -243,7 +259,7 @@ export class AttachedWorld implements World {
     return this.#inTurn(name, async (node) => {
       if (this.#stopping) throw new CouldNotRun('the run is being stopped')
       node.owed.add(remedy)
-      await (remedy === 'restart' ? end(node, how) : run(node, how))
+      await (remedy === 'restart' ? end(node, how) : hold(node))
     })
   }
 
@@ -254,6 +270,7 @@ export class AttachedWorld implements World {
       // A node that is owed the other remedy, too, cannot answer yet.
       if (node.owed.size === 1) await awaitBack(node, remedy, this.#backWithinMs)
       node.owed.delete(remedy)
+      if (node.owed.size === 0) await expectNewStart(node)
     })
   }
 
@@ -283,6 +300,26 @@ async function end(node: AttachedNode, name: NodeCommandName): Promise<void> {
       throw new CouldNotRun(`${node.name} still runs after "${node.commands[name]}"`)
     await sleep(lookMs)
   }
+  if (before !== undefined) node.ended = { boot: before, by: name }
+}
+
+/** A node that was only slow, or out of our reach, has looked like a dead one. */
+async function expectNewStart(node: AttachedNode): Promise<void> {
+  const { ended } = node
+  node.ended = undefined
+  if (ended && (await node.view.status())?.node.bootId === ended.boot)
+    throw new CouldNotRun(
+      `${node.name} has run all the time, in spite of "${node.commands[ended.by]}". That command must end its process`,
+    )
+}
+
+/** Faults of several steps do not look at each pause, and `everything` is content with the effect of one fault in two. */
+async function hold(node: AttachedNode): Promise<void> {
+  await run(node, 'pause')
+  if (await node.view.isAlive(muteMs))
+    throw new CouldNotRun(
+      `${node.name} still answers after "${node.commands.pause}". That command must stop its process before it ends`,
+    )
 }
 
 /** A remedy may succeed and bring nobody back; that must not pass for a node that fails to recover. */

@@ -13,7 +13,7 @@ import { Attackers } from '../../jepsen-lite/hostile/attackers.ts'
 import { hostile } from '../../jepsen-lite/nemesis/hostile.ts'
 import { nemeses } from '../../jepsen-lite/nemesis/registry.ts'
 import { Prng } from '../../jepsen-lite/prng.ts'
-import { makeSeats } from '../../jepsen-lite/workload/seats.ts'
+import { doorsOf, makeSeats } from '../../jepsen-lite/workload/seats.ts'
 import type { WorkloadContext } from '../../jepsen-lite/workload/workload.ts'
 import { readAttachFile } from '../../jepsen-lite/world/attach-file.ts'
 import type { AttachFile } from '../../jepsen-lite/world/attach-file.ts'
@@ -37,6 +37,18 @@ let nodes: AttachFile['nodes'] = []
 let token: string | undefined
 /** Nodes that do not say that they are alive. */
 const down = new Set<string>()
+/** Commands after which a node answers nothing, and answers again. */
+const pause = `touch ${folder}/{node}.paused`
+const resume = `rm -f ${folder}/{node}.paused`
+/** By the name of a node: where its trace says that messages came in, if not there. Null: it has seen none. */
+const entrances = new Map<string, string | null>()
+
+function traceOf(name: string): object {
+  const node = entrances.has(name) ? entrances.get(name) : name
+  const hops = [{ node, hop: 'forwarded' }]
+  const messages = Array.from({ length: node === null ? 0 : 9 }, (_, i) => ({ seq: i + 1, hops }))
+  return { messages }
+}
 
 function adminOf(name: string): Server {
   const admin = createServer((request, response) => {
@@ -50,8 +62,10 @@ function adminOf(name: string): Server {
       learners: [],
     }
     response.setHeader('content-type', 'application/json')
+    if (existsSync(`${folder}/${name}.paused`)) return response.destroy()
     if (request.url === '/healthz' && down.has(name)) return response.destroy()
     if (request.url === '/v1/ring') return response.end('{"copies":2,"partitions":[]}')
+    if (request.url?.startsWith('/v1/trace')) return response.end(JSON.stringify(traceOf(name)))
     if (request.url !== '/v1/status') return response.end('{}')
     if (token !== undefined && request.headers.authorization !== `Bearer ${token}`)
       return response.writeHead(401).end('{}')
@@ -173,6 +187,44 @@ test.for<[string, () => Partial<AttachFile>, RegExp]>([
   expectRefusal(cluster(undefined, more()).start(), says),
 )
 
+test.for<[string | null, string]>([
+  [null, 'the `client` of b, took a message that the cluster of its `admin` has not seen'],
+  ['c', 'the `client` of b, leads to c'],
+  ['c-e1', 'leads to c-e1'],
+  ['door', 'leads to door'],
+])('a client address of b whose messages come in at %s is refused', ([entrance, says]) => {
+  entrances.set('b', entrance)
+  onTestFinished(() => entrances.clear())
+  return expectRefusal(cluster(undefined).start(), says)
+})
+
+test('an edge beside a node stands for that node', async () => {
+  entrances.set('b', 'b-e12')
+  onTestFinished(() => entrances.clear())
+  await expect(cluster(undefined).start()).resolves.toBeUndefined()
+})
+
+test('an edge in the file takes clients, and does not count when faults choose a node or a majority', async () => {
+  const admin = adminOf('door')
+  onTestFinished(() => void admin.close())
+  await once(admin, 'listening')
+  const { port } = admin.address() as AddressInfo
+  const door = { ...nodes[0]!, name: 'door', admin: `127.0.0.1:${port}` }
+  const world = cluster(undefined, { nodes: [door, ...nodes] })
+  await world.start()
+  expect(world.nodes).toEqual(names)
+  expect(doorsOf(world)).toEqual([...names, 'door'])
+  expect([...(await world.roles()).led.keys()]).toEqual(names)
+})
+
+test('client addresses of two clusters are refused', async () => {
+  const other = await ToyServer.start()
+  onTestFinished(() => other.stop())
+  const mixed = nodes.with(2, { ...nodes[2]!, client: `127.0.0.1:${other.address.port}` })
+  const start = cluster(undefined, { nodes: mixed }).start()
+  await expectRefusal(start, /the `client` of c, takes no message .*401/)
+})
+
 test('the cluster tells how many replicas are due', async () => {
   const world = cluster(undefined)
   await world.start()
@@ -225,8 +277,8 @@ test('commands are run for the node, and what is left broken is mended at the en
     kill: say('kill'),
     terminate: say('terminate'),
     restart: say('restart'),
-    pause: say('pause'),
-    resume: say('resume'),
+    pause: `${pause}; ${say('pause')}`,
+    resume: `${resume}; ${say('resume')}`,
   })
   await world.start()
   expect(world.versions).toMatchObject({ server: '1.2.3' })
@@ -252,7 +304,7 @@ test('a command that fails ends the run with what it said', async () => {
 
 test('a remedy that fails is tried again at the end, keeps no other from being tried, and is named', async () => {
   rmSync(done, { force: true })
-  const world = cluster({ pause: 'true', resume: `echo {node} >> ${done}; test {node} != a` })
+  const world = cluster({ pause, resume: `${resume}; echo {node} >> ${done}; test {node} != a` })
   await world.start()
   await world.pause('a')
   await world.pause('b')
@@ -264,8 +316,8 @@ test('a remedy that fails is tried again at the end, keeps no other from being t
 test('once the end has begun, no node is harmed any more', async () => {
   rmSync(done, { force: true })
   const world = cluster({
-    pause: `echo pause {node} >> ${done}`,
-    resume: `echo resume {node} >> ${done}`,
+    pause: `${pause}; echo pause {node} >> ${done}`,
+    resume: `${resume}; echo resume {node} >> ${done}`,
   })
   await world.start()
   await world.pause('a')
@@ -276,7 +328,7 @@ test('once the end has begun, no node is harmed any more', async () => {
 })
 
 test('the signals of the terminal reach no command, nor what it starts: it leads a process group', async () => {
-  const world = cluster({ pause: 'kill -0 -$$', resume: 'true' })
+  const world = cluster({ pause: `${pause}; kill -0 -$$`, resume })
   await world.start()
   await expect(world.pause('a')).resolves.toBeUndefined()
   await world.stop()
@@ -302,6 +354,26 @@ test('a command that succeeds and ends no process ends the run', async () => {
   await expect(world.kill('b')).rejects.toThrow('b still runs after "true"')
   await world.stop()
 }, 30_000)
+
+test.for(['pause', 'stall'] as const)(
+  'a %s whose command succeeds and holds another node ends the run',
+  async (fault) => {
+    const onC = (command: string): string => command.replace('{node}', 'c')
+    const world = cluster({ pause: onC(pause), resume: onC(resume) })
+    await world.start()
+    await expectRefusal(world[fault]('b', 1), 'b still answers after "touch')
+    await world.stop()
+    expect(await world.isAlive('c')).toBe(true)
+  },
+)
+
+test('a kill that only makes a node mute for a while ends the run, when the same process is back', async () => {
+  const world = cluster({ kill: pause, restart: resume })
+  await world.start()
+  await world.kill('b')
+  await expectRefusal(world.restart('b'), 'b has run all the time, in spite of "touch')
+  await world.stop()
+})
 
 test.for([
   ['{', /JSON/],

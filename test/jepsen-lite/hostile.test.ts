@@ -3,6 +3,7 @@ import { defaultCheckOptions } from '../../jepsen-lite/checker/checker.ts'
 import { fairness } from '../../jepsen-lite/checker/fairness.ts'
 import { revocation } from '../../jepsen-lite/checker/revocation.ts'
 import { attacks, bounded } from '../../jepsen-lite/hostile/attacks.ts'
+import { effectOf } from '../../jepsen-lite/nemesis/hostile.ts'
 import type { Op } from '../../jepsen-lite/op.ts'
 import { History } from '../../jepsen-lite/operations.ts'
 import { developmentApiKey } from '../../jepsen-lite/world/cluster-config.ts'
@@ -129,6 +130,12 @@ test('a bounded attack ends by itself, with the message that reaches its bound',
   expect(stored).toBe(10)
 })
 
+test.for([
+  [{ guesses: 4, 'long messages': 0 }, undefined],
+  [{ guesses: 4, 'long messages': 2 }, '4 guesses, 2 long messages'],
+  [{ searches: 0, 'long messages': 2 }, '2 long messages; not begun by then: searches'],
+] as const)('the effect of %j is %s', ([counts, says]) => expect(effectOf(counts)).toBe(says))
+
 // Needs `npm run build`.
 test('every attack gets something done at a real node, which goes on serving', async () => {
   const cluster = await TestCluster.start(1)
@@ -163,3 +170,25 @@ test('every attack gets something done at a real node, which goes on serving', a
     await cluster[Symbol.asyncDispose]()
   }
 }, 150_000)
+
+test.for(['sign-ups', 'new names'] as const)(
+  'whoever cleans up after %s finds the accounts by the word jepsen',
+  async (name) => {
+    const toy = await ToyServer.start()
+    onTestFinished(() => toy.stop())
+    const over = new AbortController()
+    const shown: string[] = []
+    await attacks[name]({
+      addresses: [toy.address],
+      over: over.signal,
+      belongings: 1,
+      prepared: async () => undefined,
+      count: () => over.abort(),
+      onCall(text) {
+        const { acc, set } = JSON.parse(text)
+        if (acc ?? set) shown.push((acc ?? set).desc.public.fn)
+      },
+    })
+    expect(new Set(shown.map((fn) => fn.slice(0, 6)))).toEqual(new Set(['jepsen']))
+  },
+)
