@@ -4,9 +4,9 @@ import { countIds } from '../chat/seq-ranges.ts'
 import type { Answer } from './answer.ts'
 import type { PageFrames } from './heard-deletions.ts'
 import type { Steps } from './long-answers.ts'
-import { historyQuery } from './reads.ts'
+import { historyQuery, refusalIn } from './reads.ts'
 import type { FirstPage, HistoryPage, ReadAnswer } from './reads.ts'
-import { ctrlMessage, dataMessage, noOwnerMessage } from './render.ts'
+import { ctrlMessage, dataMessage, noOwnerMessage, replyMessage } from './render.ts'
 import type { ServerMessage } from './server-message.ts'
 
 /**
@@ -29,7 +29,7 @@ export async function* historySteps(
       ? ctrlMessage(to, 204, ts, { what: 'data' })
       : ctrlMessage(to, 208, ts, { what: 'data', count })
 
-  /** Null: the rest was deleted meanwhile, or the user lost the right to read. */
+  /** Null: the rest was deleted meanwhile. */
   const show = (page: HistoryPage | null | undefined): ServerMessage[] => {
     ranges = below(ranges, page?.cutAt ?? 0)
     if (page === undefined) return [noOwnerMessage(to, ts)]
@@ -48,6 +48,11 @@ export async function* historySteps(
       ...historyQuery({ ranges, limit: part.limit - count }),
       ...reacted,
     })
+    const refusal = refusalIn(answer)
+    if (refusal !== undefined) {
+      ranges = []
+      return [replyMessage(to, refusal, ts)]
+    }
     const left = answer?.parts.find((it) => it.kind === 'history')?.ranges ?? ranges
     count += countIds(ranges) - countIds(left)
     ranges = left

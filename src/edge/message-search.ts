@@ -4,10 +4,11 @@ import type { TopicName } from '../ids/topic-name.ts'
 import { clientTopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { PageFrames } from './heard-deletions.ts'
+import { refusalIn } from './reads.ts'
 import type { HistoryPage, ReadAnswer } from './reads.ts'
 import type { Steps } from './long-answers.ts'
 import type { Addressee } from './render.ts'
-import { ctrlMessage, dataMessage, errorMessage, noOwnerMessage } from './render.ts'
+import { ctrlMessage, dataMessage, errorMessage, noOwnerMessage, replyMessage } from './render.ts'
 import type { ServerMessage } from './server-message.ts'
 
 /** Messages that one request looks through. Above: the answer says that there may be more. */
@@ -70,7 +71,11 @@ export async function* searchTopic(
   yield first().then((page) => show({ part, page }))
   while (hasMore()) {
     const query = { ...asked, before: next, limit: part.limit - found.length }
-    yield more(query).then((answer) => show(partOf(answer)))
+    yield more(query).then((answer) => {
+      const refusal = refusalIn(answer)
+      next = 0
+      return refusal === undefined ? show(partOf(answer)) : [replyMessage(to, refusal, ts)]
+    })
   }
 }
 

@@ -1,6 +1,7 @@
 import type { Command, GetCommand, GetQuery } from '../chat/command.ts'
 import { soughtOf } from '../chat/find-text.ts'
 import type { HistoryPart, ReplyPart } from '../chat/outcome.ts'
+import type { CtrlPart } from '../chat/replies.ts'
 import { countIds, joinSpans } from '../chat/seq-ranges.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -40,6 +41,12 @@ export interface ReadAnswer {
   readonly parts: readonly ReplyPart[]
   /** The messages of the history part. Null if there is no such part. */
   readonly page: HistoryPage | null
+}
+
+/** The reader may no longer read, or the topic is gone. Whoever has a part of an answer must hear that, or takes it for all. */
+export function refusalIn(answer: ReadAnswer | undefined): CtrlPart | undefined {
+  const part = answer?.parts[0]
+  return part?.kind === 'ctrl' && part.code >= 400 ? part : undefined
 }
 
 /** Owners of version 0.1.0 do not cut pages, and do not say so. */

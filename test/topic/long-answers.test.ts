@@ -55,6 +55,24 @@ test('a page of history that is larger than a frame comes whole, at the pace of 
   expect(a.answer(id)).toMatchObject({ code: 208, params: { what: 'data', count: 30 } })
 })
 
+test.for([{}, { search: 'word' }])(
+  'who loses the right to read within an answer is refused, and does not take the part for all: %j',
+  async (data) => {
+    const { world, a, join } = await scene()
+    const b = await join(users[1]!)
+    await b.sub(team)
+    for (let i = 0; i < 30; i++) a.publish(team, `word ${'x'.repeat(100_000)}`)
+    await world.settle()
+    b.isSlow = true
+    const id = b.send(team, get('data', { data }))
+    await world.settle()
+    await a.ask(team, { kind: 'set', sub: { user: b.uid, mode: 'JWP' } })
+    b.ease()
+    await world.settle()
+    expect(b.answer(id)).toMatchObject({ code: 403 })
+  },
+)
+
 test('no more history is read for a reader that has had enough', async () => {
   const { world, a } = await scene()
   for (let i = 0; i < 10; i++) a.publish(team, 'x'.repeat(100_000))
