@@ -10,15 +10,18 @@ export interface ClientDeps {
   readonly random: Random
 }
 
+/** Nearly 25 days. A longer wait is cut to this, because the platform would end it at once. */
+const maxTimerMs = 2 ** 31 - 1
+
 export const realClientDeps: ClientDeps = {
   clock: { now: () => Date.now(), monotonic: () => performance.now() },
   timers: {
     after(ms, task) {
-      const timer = setTimeout(task, ms)
+      const timer = setTimeout(task, Math.min(ms, maxTimerMs))
       return () => clearTimeout(timer)
     },
     every(ms, task) {
-      const timer = setInterval(task, ms)
+      const timer = setInterval(task, Math.min(ms, maxTimerMs))
       return () => clearInterval(timer)
     },
     soon: (task) => void setTimeout(task, 0),

@@ -23,7 +23,7 @@ export class Collector {
   constructor(topic: string, query: HistoryQuery) {
     this.#topic = topic
     this.#since = query.since ?? 1
-    this.#before = query.before ?? Infinity
+    this.#before = query.before || Infinity
     const { limit = 0 } = query
     this.#limit = limit > 0 ? Math.min(limit, maxPage) : maxPage
   }

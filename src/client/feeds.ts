@@ -154,7 +154,9 @@ export class Feeds {
             this.#tell(subscription, (it) => it.attached?.(outcome))
             this.#fetch(subscription)
           }
-          done(known ? outcome : { kind: 'unknown', code: outcome.code, text: 'seq not known' })
+          // One that has ended meanwhile needs no seq.
+          const isSettled = known || !this.#isOpen(subscription)
+          done(isSettled ? outcome : { kind: 'unknown', code: outcome.code, text: 'seq not known' })
         })
       },
     )

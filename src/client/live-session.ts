@@ -16,7 +16,7 @@ export type LiveSessionState =
   | 'closed'
 
 export interface LiveSessionOptions {
-  /** `host:port` or `ws://…` of one or more nodes. Any node serves any user. */
+  /** `host:port`, `ws://…` or `wss://…` of one or more nodes; `http` counts as `ws`. Any node serves any user. */
   readonly addresses: readonly string[]
   /**
    * Ask a node which ones are the best before each new connection, and learn of those that `addresses` lacks. For
@@ -102,7 +102,10 @@ export class LiveSession {
     this.#events = events
     this.#requests = new ClientRequests(deps)
     const backoff = options.backoff ?? { minMs: 100, maxMs: 5_000 }
-    this.#reconnect = new Reconnect(options.addresses, backoff, deps.random)
+    if (!Array.isArray(options.addresses) || options.addresses.length === 0)
+      throw new TypeError("addresses must be a list such as ['localhost:6060']")
+    const addresses = options.addresses.map((it) => `${it}`.replace(/^http(?=s?:\/\/)/, 'ws'))
+    this.#reconnect = new Reconnect(addresses, backoff, deps.random)
   }
 
   get state(): LiveSessionState {

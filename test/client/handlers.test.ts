@@ -102,3 +102,13 @@ test.for(['stop', 'leave', 'close'] as const)(
     expect([seen, subscription!.lastSeq]).toEqual([[1], 1])
   },
 )
+
+test.for(['sub', 'get'])('`leave` while the %s of `subscribe` is under way', async (when) => {
+  await logIn()
+  node.fault = (verb) => {
+    if (verb === when) void client.leave('slf')
+    return undefined
+  }
+  const { outcome, subscription } = await client.subscribe('slf')
+  expect([outcome.kind, subscription?.isAttached]).toEqual(['ok', false])
+})

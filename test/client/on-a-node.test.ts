@@ -231,6 +231,13 @@ test('a part of a `set` that is undefined needs no answer', async () => {
   expect(outcome).toMatchObject({ kind: 'ok' })
 })
 
+test('a `before` of 0 is none, as at the node', async () => {
+  const { client } = await person()
+  await client.subscribe('slf')
+  await client.publish('slf', 'a')
+  expect((await client.history('slf', { before: 0 })).messages).toHaveLength(1)
+})
+
 test('a `get` may narrow its question, also in TypeScript', async () => {
   const { client } = await person()
   await client.subscribe('slf')

@@ -59,6 +59,23 @@ test.each([false, true])(
   },
 )
 
+test('a wait may be endless', async () => {
+  const client = clientOf([], { connectTimeoutMs: Infinity })
+  expect(await client.connect(Infinity)).toMatchObject({ kind: 'ok' })
+})
+
+test('an address may begin with http://', async () => {
+  const client = clientOf([], { addresses: [`http://${node.address}`] })
+  expect(await client.connect(4_000)).toMatchObject({ kind: 'ok' })
+})
+
+test.each([['127.0.0.1:6060'], [[]], [undefined]])(
+  'addresses that are %j are refused with an example',
+  (addresses) => {
+    expect(() => clientOf([], { addresses: addresses as never })).toThrow("['localhost:6060']")
+  },
+)
+
 test('what is published when the client is ready comes behind what has waited for that', async () => {
   let onReady = (): void => {}
   const client = clientOf([], { events: { ready: () => onReady() } })
