@@ -53,6 +53,8 @@ export class Cursor<M> {
   resumed(seq: number, asked = this.last): void {
     // A topic that is behind the place is a new topic with new numbers.
     this.#last = asked > seq ? seq : (this.place ?? seq)
+    // Without the pause these would be delivered by now, and the server may not send them again.
+    if (this.#state === 'paused' && asked <= seq) return
     this.#target = this.#last
     this.#held.clear()
     this.#gone.clear()

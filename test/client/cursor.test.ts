@@ -128,6 +128,15 @@ describe('a cursor', () => {
     expect(seen).toEqual(all)
   })
 
+  test('what has come during a pause is delivered, although an attach was answered meanwhile', () => {
+    const { seen, cursor: c, arrive } = cursor(1)
+    c.pause()
+    arrive(1)
+    c.resumed(0, 0)
+    c.goOn()
+    expect(seen).toEqual([1])
+  })
+
   test('whatever order, losses, repeats and deletions: each existing seq once, rising', () => {
     const event = fc.oneof(
       fc.record({ kind: fc.constant('live' as const), lost: fc.boolean(), again: fc.boolean() }),
