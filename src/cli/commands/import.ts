@@ -323,6 +323,9 @@ async function keyFor(where: Whereabouts, progress: ImportProgress): Promise<Imp
   if (known !== undefined) {
     const apps = await askPeople(where, (admin) => admin.people<KnownApp[]>('GET', ['apps']))
     if (apps.some(({ id }) => id === known.id)) return known
+    say(
+      'The cluster does not know the key of the interrupted run. What that had under way may come twice: one message in each of up to 32 chats, a new group, a new account. Look at those places afterwards.',
+    )
   }
   const body = { note, scopes, as: '', perSecond: 100_000 }
   const made = await askPeople(where, (admin) => admin.people<NewApp>('POST', ['apps'], { body }))
