@@ -22,22 +22,27 @@ export interface JsonSize {
   values: number
   /** Objects that have a number below 10,000 as a key. */
   numbered: number
+  /** Characters of its texts and keys. */
+  chars: number
   /** The memory that it takes beyond the bytes of its text. */
   extraBytes: number
 }
 
 export function jsonSize(value: Json | undefined): Readonly<JsonSize> {
-  const size = { values: 0, numbered: 0, extraBytes: 0 }
+  const size = { values: 0, numbered: 0, chars: 0, extraBytes: 0 }
   addTo(size, value)
   size.extraBytes += size.values * valueBytes + size.numbered * numberedBytes
   return size
 }
 
 function addTo(size: JsonSize, value: Json | undefined): void {
+  if (typeof value === 'string') size.chars += value.length
   if (typeof value === 'string' && wideCharacter.test(value)) size.extraBytes += value.length
   if (typeof value !== 'object' || value === null) return
+  const keys = Array.isArray(value) ? [] : Object.keys(value)
   // Numbers come first among the keys, the smallest in front.
-  if (!Array.isArray(value) && smallNumber.test(Object.keys(value)[0] ?? '')) size.numbered++
+  if (smallNumber.test(keys[0] ?? '')) size.numbered++
+  for (const key of keys) size.chars += key.length
   for (const inner of Object.values(value)) {
     size.values++
     addTo(size, inner as Json)

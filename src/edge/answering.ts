@@ -1,6 +1,6 @@
 import { P } from '../chat/access-mode.ts'
 import type { MeRow } from '../chat/ask.ts'
-import { pickColumns, putColumns, shownColumns } from '../chat/columns.ts'
+import { putColumns, shownColumns } from '../chat/columns.ts'
 import type { GetQuery, Json, SessionId } from '../chat/command.ts'
 import type { HistoryPart, ListPart, ReplyPart } from '../chat/outcome.ts'
 import { partitionOf } from '../ids/routing-key.ts'
@@ -18,10 +18,12 @@ import { historySteps } from './history-steps.ts'
 import { bytesOfReactions } from './kept-pages.ts'
 import type { KeptPages } from './kept-pages.ts'
 import { ListFrames } from './list-frames.ts'
+import type { ListRows } from './list-rows.ts'
 import { ListTurns } from './list-turns.ts'
 import { LongAnswers } from './long-answers.ts'
 import type { Steps } from './long-answers.ts'
 import { inOrder, meList } from './me-list.ts'
+import { lightMembers, memberRows } from './member-rows.ts'
 import { findMessageAt } from './message-at.ts'
 import { searchTopic, searchTopics } from './message-search.ts'
 import type { MessageSearch } from './message-search.ts'
@@ -49,6 +51,7 @@ export interface AnsweringDeps {
   readonly metrics: Metrics
   readonly debts: WorkDebts
   readonly pages: KeptPages
+  readonly rows: ListRows
   /** Memory for the long answers of slow clients, bytes. Missing: any. */
   readonly longAnswerBytes?: number
 }
@@ -58,8 +61,6 @@ type Row = { readonly [key: string]: Json }
 
 /** Long answers that one session may have open. Above: it must wait for one before it goes on. */
 const maxLong = 16
-/** Cards of members that are asked for at the same time. Each may hold a picture. */
-const cardsAtOnce = 16
 /** Attempts to get the rest of an answer when a part of it was sent. Above: the client gets an error. */
 const maxTries = 20
 /** ms between two attempts. */
@@ -122,12 +123,14 @@ export class Answering {
   /** Resolves when everything is written, or the session is gone. */
   writeRest(answer: Answer, parts: readonly ReplyPart[], page: NextPage): Promise<void> {
     const payer = payerOf(answer.reader.subscriber)
+    const { debts, pages } = this.#deps
     let giveBack: (() => void) | null = null
     const waiting = parts.map((part) => {
       // The page brings its reactions. The empty list only says that there are some.
       if (part.kind === 'history') return part.reactions ? { ...part, reactions: [] } : part
+      if (part.kind === 'meta' && part.cards === true) return lightMembers(part, payer, debts)
       if (part.kind !== 'meta' || part.part !== 'react') return part
-      giveBack = this.#deps.pages.keep(payer, bytesOfReactions(part.value))
+      giveBack = pages.keep(payer, bytesOfReactions(part.value))
       return giveBack === null ? droppedReactions : part
     })
     return this.#writeParts(answer, waiting, page).finally(() => giveBack?.())
@@ -235,31 +238,27 @@ export class Answering {
 
   async *#list(answer: Answer, part: ListPart): Steps {
     const { reader, to, ts } = answer
-    const { cards, ask, debts } = this.#deps
+    const { cards, ask, debts, rows } = this.#deps
     const { uid } = reader.subscriber
     const payer = payerOf(reader.subscriber)
     // One question for its place in the list, and one for its row.
     debts.charge(payer, part.topics.length * 2 * work.question)
     const frames = new ListFrames(to, ts)
-    let failed = 0
     const offline = (topic: TopicName) => this.#deps.proxies.get(topic)?.shownOffline(uid)
     const list = (until: number) =>
-      meList(neededList(reader.subscriber, part), { uid, payer, cards, ask, offline }, until)
-    for await (const rows of this.#lists.inTurn(answer, part.topics.length, list)) {
-      if (rows !== undefined) {
-        failed = 0
-        yield () => frames.add(readable(reader.subscriber, rows))
-      } else if (frames.count === 0 || ++failed === maxTries) {
-        return yield [...frames.rest(true), noOwnerMessage(to, ts)]
-      } else await this.#pause()
-    }
+      meList(neededList(reader.subscriber, part), { uid, payer, cards, ask, offline, rows }, until)
+    const steps = this.#lists.inTurn(answer, part.topics.length, list)
+    if (!(yield* this.#framed(answer, frames, steps))) return
     yield frames.count === 0 ? [ctrlMessage(to, 204, ts, { what: 'sub' })] : frames.rest()
   }
 
   /** The `sub` rows of a group, each with the public card of the member. */
-  async *#members({ reader, to, ts, until }: Answer, part: MetaPart): Steps {
+  async *#members(answer: Answer, part: MetaPart): Steps {
+    const { reader, to, ts, until } = answer
     const frames = new ListFrames(to, ts)
     const payer = payerOf(reader.subscriber)
+    const own = (user: UserId) => this.#read(reader, { what: ['sub'], sub: { user } })
+    const fetch = memberRows({ payer, cards: this.#deps.cards, own, ims: part.ims })
     let rest: MetaPart | undefined = part
     while (rest !== undefined) {
       const rows = rest.value as readonly Row[]
@@ -267,15 +266,8 @@ export class Answering {
       for (const { user, online } of rows) {
         if (typeof user === 'string') proxy?.shownMember(user as UserId, online === true)
       }
-      for (let at = 0; at < rows.length; at += cardsAtOnce) {
-        const some = rows.slice(at, at + cardsAtOnce)
-        const isFirst = frames.count === 0
-        const shown = isFirst
-          ? await this.#withCards(some, part.ims, payer, until)
-          : await this.#again(() => this.#withCards(some, part.ims, payer))
-        if (shown === undefined) return yield [...frames.rest(true), noOwnerMessage(to, ts)]
-        yield () => frames.add(readable(reader.subscriber, shown))
-      }
+      const steps = this.#deps.rows.inSteps(payer, rows, fetch, rest === part ? until : undefined)
+      if (!(yield* this.#framed(answer, frames, steps))) return
       const next: GetQuery['sub'] = rest.next
       if (next === undefined) break
       const more: ReadAnswer | undefined = await this.#again(() =>
@@ -287,23 +279,23 @@ export class Answering {
     yield frames.rest()
   }
 
-  async #withCards(
-    rows: readonly Row[],
-    ims: number | undefined,
-    payer: string,
-    until?: number,
-  ): Promise<Json[] | undefined> {
-    const users = rows.map((row) => row['user']).filter((user) => typeof user === 'string')
-    const facts = await this.#deps.cards.facts(users as UserId[], payer, until)
-    if (facts === undefined) return undefined
-    return rows.map((row) => {
-      const card = facts[row['user'] as UserId]
-      if (card === null || card === undefined || row['deleted'] !== undefined) return row
-      // However old the card is, the client may not know a member whose row is new.
-      const updated = Math.max(Number(row['updated'] ?? 0), card.updated)
-      if (ims !== undefined && updated <= ims) return row
-      return { ...row, updated, ...pickColumns(card, shownColumns) }
-    })
+  /** Puts rows into messages as they come. False: some did not come, and the list has ended with an error. */
+  async *#framed(
+    { reader, to, ts }: Answer,
+    frames: ListFrames,
+    steps: AsyncIterable<Json[] | undefined>,
+  ): Steps<boolean> {
+    let failed = 0
+    for await (const rows of steps) {
+      if (rows !== undefined) {
+        failed = 0
+        yield () => frames.add(readable(reader.subscriber, rows.splice(0)))
+      } else if (frames.count === 0 || ++failed === maxTries) {
+        yield [...frames.rest(true), noOwnerMessage(to, ts)]
+        return false
+      } else await this.#pause()
+    }
+    return true
   }
 
   /** The `desc` of a p2p topic: the public card of the other user. */

@@ -24,6 +24,7 @@ import { expand, topicKinds } from '../wire/topic-messages.ts'
 import { GroupCounts } from './group-counts.ts'
 import type { HeapRoom } from './heap-room.ts'
 import { Inspection } from './inspection.ts'
+import { ListRows } from './list-rows.ts'
 import { Logins } from './logins.ts'
 import { noteSpeaker } from './lost-signals.ts'
 import { Pressure } from './pressure.ts'
@@ -93,7 +94,7 @@ export class Hub implements Topics {
     this.#calls = calls
     const ask: AskEntity = (...question) => this.#ask(...question)
     const askIfReadable: AskEntity = (...question) => this.askIfReadable(...question)
-    const { partitions, clock, timers, logger, metrics } = deps
+    const { partitions, clock, timers, metrics } = deps
     const share = (name: string, help: string): MemoryShare =>
       new MemoryShare((deps.longAnswerBytes ?? Infinity) / 2, metrics.gauge(name, help))
     const backlogs = new LargeEvents(
@@ -109,14 +110,12 @@ export class Hub implements Topics {
     const pages = new KeptPages(
       share('kept_page_bytes', 'Pages of history that have come before their turn'),
     )
-    this.#requests = new Requests({ ...deps, calls, proxies, ask, askIfReadable, debts, pages })
+    const shared = { ...deps, calls, proxies, ask, askIfReadable, debts, pages }
+    const rows = new ListRows(shared)
+    this.#requests = new Requests({ ...shared, rows })
     this.#search = new Searches({
-      ask,
-      askIfReadable,
-      clock,
-      timers,
-      logger,
-      debts,
+      ...shared,
+      rows,
       pass: (...request) => this.request(...request),
       isAttached: (sid, topic) => this.isAttached(sid, topic),
     })

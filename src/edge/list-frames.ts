@@ -20,6 +20,8 @@ export class ListFrames {
   #bytes = 0
   /** Rows so far, in all messages. */
   count = 0
+  /** The latest message has said that there is more. */
+  #owesEnd = false
 
   /** `onlyBytes`: the list has one message of so many bytes, or of one row. */
   constructor(to: Addressee, ts: number, onlyBytes?: number) {
@@ -29,7 +31,15 @@ export class ListFrames {
     this.#isOne = onlyBytes !== undefined
   }
 
-  /** Returns the messages that are full, and have a row behind them. */
+  /** Bytes of the rows that are in no message yet. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /**
+   * Returns the messages that are full, and have a row behind them. A larger row does not wait for the next, or each open list
+   * would hold one.
+   */
   add(rows: readonly Json[]): ServerMessage[] {
     const full: ServerMessage[] = []
     for (const row of rows) {
@@ -40,12 +50,14 @@ export class ListFrames {
       this.#bytes += bytes
       this.count++
     }
+    if (this.#bytes > this.#maxBytes && !this.#isOne) full.push(...this.rest(true))
     return full
   }
 
-  /** Returns the message with the rows that are left, if there are any. `more`: it is not the last. */
+  /** Returns the message with the rows that are left, if there are any, or else the end of the list. `more`: it is not the last. */
   rest(more = false): ServerMessage[] {
-    if (this.#rows.length === 0) return []
+    if (this.#rows.length === 0 && (more || !this.#owesEnd)) return []
+    this.#owesEnd = more
     const { id, topic } = this.#to
     const head = JSON.stringify({
       ...(id === undefined ? {} : { id }),

@@ -16,9 +16,9 @@ import type { WorkDebts } from './work-debts.ts'
  * A step whose messages may be large gives a function that makes them. Otherwise all steps that get their rows at the
  * same moment would have made them before the first is counted.
  */
-export type Steps = AsyncGenerator<
+export type Steps<Result = void> = AsyncGenerator<
   readonly ServerMessage[] | (() => readonly ServerMessage[]),
-  void
+  Result
 >
 
 /** True for a message that must not be sent any more. Asked at the last moment: it may have waited for a slow client. */

@@ -15,7 +15,10 @@ import { limits } from '../limits.ts'
 import type { Clock, Logger, Timers } from '../ports.ts'
 import type { AskEntity } from './cards.ts'
 import { FairPlaces } from './fair-places.ts'
+import type { KeptPages } from './kept-pages.ts'
 import { ListFrames } from './list-frames.ts'
+import { largeRowBytes } from './list-rows.ts'
+import type { ListRows } from './list-rows.ts'
 import { readableHit } from './phone-apps.ts'
 import type { Addressee } from './render.ts'
 import { ctrlMessage, errorMessage, metaMessage } from './render.ts'
@@ -29,8 +32,6 @@ const clear = '\u2421'
 
 /** Questions of one search that are open at the same time. */
 const questionsAtOnce = 64
-/** Rows of one search that are fetched at the same time. Each may hold a picture. */
-const rowsAtOnce = 16
 /** Searches of one user that run at the same time. Each holds its hits and its answer. Above: they wait, until their deadline. */
 const searchesAtOnce = 4
 /** Carriers of a shared tag among which its holder is looked for. If all of them are hidden, there is none. */
@@ -57,6 +58,8 @@ export interface SearchesDeps {
   readonly timers: Timers
   readonly logger: Logger
   readonly debts: WorkDebts
+  readonly rows: ListRows
+  readonly pages: KeptPages
   /** Carries out a request that has nothing of a search in it. */
   pass(from: Subscriber, request: TopicRequest, done: () => void): void
   isAttached(sid: SessionId, topic: TopicName): boolean
@@ -74,6 +77,8 @@ export class Searches {
   readonly #timers: Timers
   readonly #logger: Logger
   readonly #debts: WorkDebts
+  readonly #rows: ListRows
+  readonly #pages: KeptPages
   readonly #hub: Pick<SearchesDeps, 'pass' | 'isAttached'>
   /** By session, while it is attached to `fnd`: one short text each. */
   readonly #texts = new Map<SessionId, string>()
@@ -87,6 +92,8 @@ export class Searches {
     this.#timers = deps.timers
     this.#logger = deps.logger
     this.#debts = deps.debts
+    this.#rows = deps.rows
+    this.#pages = deps.pages
     this.#hub = deps
   }
 
@@ -267,7 +274,7 @@ export class Searches {
     return rankHits(hits.map((hit) => ({ ...hit, subcnt: sizes.get(hit.topic) })))
   }
 
-  /** One message with as many of the hits as it may hold. Null if there are none to be seen. */
+  /** One message with as many of the hits as it may hold, or as have room to wait for further ones. Null if there are none to be seen. */
   async #answer(
     from: Subscriber,
     hits: readonly Hit[],
@@ -276,20 +283,37 @@ export class Searches {
   ): Promise<ServerMessage | null | undefined> {
     const { uid, level } = from
     const frames = new ListFrames(to, this.#clock.now(), answerBytes)
-    for (let at = 0; at < hits.length; at += rowsAtOnce) {
-      const some = hits.slice(at, at + rowsAtOnce)
-      const found = await this.#each(from, some, rowsAtOnce, time, ({ topic }) =>
-        this.#askIfReadable(topic, { kind: 'found-row', uid, level }, time.until, uid),
-      )
-      if (found === undefined) return undefined
-      const rows = some.flatMap((hit, i) => {
-        const row = found[i] as FoundRow | null
-        return row === null ? [] : [readableHit(from, shownRow(hit, row, uid))]
-      })
-      const [full] = frames.add(rows)
-      if (full !== undefined) return full
+    const fetch = async (hit: Hit) => {
+      this.#debts.charge(uid, work.question)
+      const question = { kind: 'found-row', uid, level } as const
+      const row = await this.#askIfReadable(hit.topic, question, time.until, uid)
+      if (row === undefined) return undefined
+      return row === null ? [] : [readableHit(from, shownRow(hit, row as FoundRow, uid))]
     }
-    return frames.rest()[0] ?? null
+    let giveBack: (() => void) | null = null
+    try {
+      await this.#paid(uid, time)
+      for await (const rows of this.#rows.inSteps(uid, hits, fetch)) {
+        if (rows === undefined) return undefined
+        const [full] = frames.add(rows.splice(0))
+        if (full !== undefined) return full
+        if (frames.bytes > largeRowBytes) {
+          giveBack?.()
+          giveBack = this.#pages.keep(uid, 2 * frames.bytes) // a character may take two bytes
+          if (giveBack === null) break
+        }
+        await this.#paid(uid, time)
+      }
+      return frames.rest()[0] ?? null
+    } finally {
+      giveBack?.()
+    }
+  }
+
+  async #paid(uid: UserId, time: SearchTime): Promise<void> {
+    const began = this.#clock.monotonic()
+    await this.#debts.paid(uid)
+    time.until = Math.min(time.until + this.#clock.monotonic() - began, time.latest)
   }
 
   /**
@@ -305,9 +329,7 @@ export class Searches {
   ): Promise<EntityResponse[] | undefined> {
     const answers: EntityResponse[] = []
     for (let at = 0; at < items.length; at += atOnce) {
-      const began = this.#clock.monotonic()
-      await this.#debts.paid(uid)
-      time.until = Math.min(time.until + this.#clock.monotonic() - began, time.latest)
+      await this.#paid(uid, time)
       const some = items.slice(at, at + atOnce)
       this.#debts.charge(uid, some.length * work.question)
       for (const answer of await Promise.all(some.map(ask))) {

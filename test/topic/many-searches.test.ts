@@ -1,8 +1,10 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
+import { ListRows } from '../../src/edge/list-rows.ts'
 import { Searches } from '../../src/edge/search.ts'
 import type { ServerMessage } from '../../src/edge/server-message.ts'
 import { limits } from '../../src/limits.ts'
+import { noMetrics } from '../../src/ports.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 /** Searches whose questions are open until the test answers them. */
@@ -12,7 +14,8 @@ function bench() {
   const ask = async (tag: string) =>
     /^tag:\w+$/.test(tag) ? new Promise((answer) => open.push({ tag, answer })) : null
   const debts = { charge() {}, stopwatch() {}, chargeTime() {}, paid() {} }
-  const searches = new Searches({ ask, clock: time, timers: time, debts } as never)
+  const rows = new ListRows({ metrics: noMetrics } as never)
+  const searches = new Searches({ ask, clock: time, timers: time, debts, rows } as never)
   const codes: number[] = []
   const deliver = ({ json }: ServerMessage) => codes.push(JSON.parse(json).ctrl.code)
   const search = (uid: string, text: string): void => {

@@ -42,6 +42,8 @@ async function holderOf(tag: string, known: Known): Promise<unknown> {
     clock: new VirtualTime(),
     timers: new VirtualTime(),
     logger: silentLogger,
+    rows: null as never,
+    pages: null as never,
     debts,
   })
   const got: ServerMessage[] = []
