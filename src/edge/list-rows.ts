@@ -14,7 +14,7 @@ const rowsAtOnce = 16
 /** Rows of all lists that are under way. Nobody knows their size before they come. Above: they wait, and users take turns. */
 export const maxRowsUnderWay = 64
 /** A row keeps its place for so long, ms. Otherwise an owner that hangs would stop all lists. */
-const placeMs = 1_000
+const placeMs = 2_000
 /** A row that takes more memory is large, bytes. */
 export const largeRowBytes = 64 * 1024
 /** After a large row the lists of its user fetch single rows, until so many were small. */
@@ -100,10 +100,11 @@ export class ListRows {
   ): Promise<number | undefined> {
     if (this.#singly.has(payer)) return 0
     const giveBacks: (() => void)[] = []
-    const fetchAndKeep = async (item: Item): Promise<Fetched> => {
+    const fetchAndKeep = async (item: Item, hasWaited: boolean): Promise<Fetched> => {
       if (this.#singly.has(payer)) return 'dropped'
       if (until !== undefined && this.#deps.clock.monotonic() >= until) return undefined
-      const found = await fetch(item, until)
+      // With the little time that is left a row would come late: nobody would be charged, and its place would be free too early.
+      const found = await fetch(item, hasWaited ? undefined : until)
       const bytes = this.#largeBytes(payer, found)
       if (bytes === 0) return found
       const giveBack = this.#deps.pages.keep(payer, bytes)
@@ -111,15 +112,17 @@ export class ListRows {
       giveBacks.push(giveBack)
       return found
     }
-    const asked = items.map((item) =>
-      this.#inPlace(this.#underWay, payer, () => fetchAndKeep(item)),
-    )
-    await Promise.allSettled(asked)
+    const asked = items.map((item) => {
+      const mustWait = this.#underWay.isFull && !this.#deps.calls.lacksOwner
+      return this.#inPlace(this.#underWay, payer, () => fetchAndKeep(item, mustWait))
+    })
+    const results = await Promise.allSettled(asked)
     for (const giveBack of giveBacks) giveBack()
-    for (const [count, found] of (await Promise.all(asked)).entries()) {
-      if (found === undefined) return undefined
-      if (found === 'dropped') return count
-      rows.push(...found)
+    for (const [count, result] of results.entries()) {
+      if (result.status === 'rejected') throw result.reason
+      if (result.value === undefined) return undefined
+      if (result.value === 'dropped') return count
+      rows.push(...result.value)
     }
     return items.length
   }
@@ -147,16 +150,14 @@ export class ListRows {
   }
 
   /** While a partition has no owner, any row may wait for that, and so takes no place. */
-  async #inPlace<T>(queue: FairQueue<string>, payer: string, task: () => Promise<T>): Promise<T> {
-    const leave = await new Promise<() => void>((begin) => queue.add(payer, begin))
-    if (this.#deps.calls.lacksOwner) leave()
-    const cancel = this.#deps.timers.after(placeMs, leave)
-    try {
-      return await task()
-    } finally {
-      cancel()
-      leave()
-    }
+  #inPlace<T>(queue: FairQueue<string>, payer: string, task: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) =>
+      queue.add(payer, (leave) => {
+        const cancel = this.#deps.timers.after(placeMs, leave)
+        void task().then(resolve, reject).then(cancel).then(leave)
+        if (this.#deps.calls.lacksOwner) leave()
+      }),
+    )
   }
 
   /** 0 for small rows. Large ones are charged as they come: they may be dropped, and never be sent. */

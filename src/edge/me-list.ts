@@ -50,10 +50,10 @@ export async function* meList(
   // The list may not know yet that the user is back. So a topic that has left it is asked, too, if it is alone: as when it has told
   // an app something, and that fetches its row. Among others its row would stand at the time of the leaving, and upset the pages.
   const isAlone = part.topics.length === 1
-  const fetch = async (item: Item, deadline?: number) =>
+  const fetch = (item: Item, deadline?: number) =>
     item.deleted === undefined || isAlone
       ? rowsOf(item, { ims, hidden }, deps, deadline)
-      : rowsOfLeft(item, ims, deps.uid)
+      : Promise.resolve(rowsOfLeft(item, ims, deps.uid))
   yield* deps.rows.inSteps(deps.payer, chosen, fetch, until)
 }
 

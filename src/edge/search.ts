@@ -284,9 +284,11 @@ export class Searches {
     const { uid, level } = from
     const frames = new ListFrames(to, this.#clock.now(), answerBytes)
     const fetch = async (hit: Hit) => {
+      // A question that is asked has its whole time: nobody would be charged for a row that comes late.
+      if (this.#clock.monotonic() >= time.until) return undefined
       this.#debts.charge(uid, work.question)
       const question = { kind: 'found-row', uid, level } as const
-      const row = await this.#askIfReadable(hit.topic, question, time.until, uid)
+      const row = await this.#askIfReadable(hit.topic, question, undefined, uid)
       if (row === undefined) return undefined
       return row === null ? [] : [readableHit(from, shownRow(hit, row as FoundRow, uid))]
     }

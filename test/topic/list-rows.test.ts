@@ -19,11 +19,13 @@ type Row = { readonly [key: string]: Json }
 /** Lists whose questions for rows are open until the test answers them. `room`: for rows that wait, bytes. */
 function bench(room = Infinity) {
   const time = new VirtualTime()
-  const open: { readonly payer: string; answer(card: string): void }[] = []
-  const ask = async (entity: string, { kind }: Row, _until?: number, payer = '') => {
+  const open: { readonly payer: string; readonly until?: number; answer(card: string): void }[] = []
+  const ask = async (entity: string, { kind }: Row, until?: number, payer = '') => {
     if (kind === 'tag-find') return names('usr', payer)
     if (kind === 'row-times') return { touched: 1 }
-    const card = await new Promise((answer) => open.push({ payer, answer }))
+    const card = await new Promise((answer) =>
+      open.push({ payer, answer, ...(until && { until }) }),
+    )
     return { public: card, updated: 1, mode: 0, acs: { want: 0, given: 0 }, entity }
   }
   const own = [{ kind: 'meta', part: 'sub', value: [{ private: `now ${large}` }] }]
@@ -54,7 +56,12 @@ function bench(room = Infinity) {
       kind === 'members'
         ? { kind: 'meta', part: 'sub', cards: true, value }
         : { kind: 'list', topics, limit: Infinity }
-    const answer = { reader: { subscriber }, to: { topic: 'it' }, ts: 0, until: Infinity }
+    const answer = {
+      reader: { subscriber },
+      to: { topic: 'it' },
+      ts: 0,
+      until: time.monotonic() + 9_000,
+    }
     if (kind !== 'hits') void answering.writeRest(answer as never, [part as never], null as never)
     else
       for (const command of [
@@ -153,15 +160,22 @@ test.each([
   expect([got.map(({ sub }) => sub.length), memory.bytes]).toEqual([[hits], 0])
 })
 
+test.each(kinds)('P10: a row of %s that has waited gets a whole deadline', async (kind) => {
+  const { list, answerAll, open } = bench()
+  for (let n = 0; n < 20; n++) list(kind, `user${n}`)
+  await answerAll('small')
+  expect(open.map(({ until }) => until)).toEqual(Array(maxRowsUnderWay).fill(undefined))
+})
+
 test('rows that wait for an owner that hangs, or is lost, stop no others', async () => {
   const { time, calls, open, list } = bench()
   for (let n = 0; n < 20; n++) list('members', `user${n}`)
   await turn()
-  time.advance(1_000)
+  time.advance(2_000)
   await turn()
   expect(open).toHaveLength(2 * maxRowsUnderWay)
   calls.lacksOwner = true
-  time.advance(1_000)
+  time.advance(2_000)
   await turn()
   expect(open).toHaveLength(20 * 16)
 })
