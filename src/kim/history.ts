@@ -13,7 +13,7 @@ import { cutTo, kimContentOf, convertedTo, withoutContent } from './contents.ts'
 import type { KimContent } from './contents.ts'
 import { FoundMessages, maxFound, maxOfChat } from './found-messages.ts'
 import type { FoundMessage } from './found-messages.ts'
-import { messageIdOf, timeIn } from './message-id.ts'
+import { countUpTo, messageIdOf, timeIn } from './message-id.ts'
 import { ConversionPace } from './conversion-pace.ts'
 
 /** Messages that are read at a time. */
@@ -385,14 +385,3 @@ export class KimHistory {
 }
 
 const empty = { type: 0, body: '', extra: '' }
-
-/** How many of these rising numbers are not above `id`. */
-function countUpTo(rising: readonly bigint[], id: bigint): number {
-  let [low, high] = [0, rising.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((rising[middle] as bigint) <= id) low = middle + 1
-    else high = middle
-  }
-  return low
-}

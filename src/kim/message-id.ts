@@ -30,3 +30,14 @@ export function timeIn(messageId: bigint): number {
 export function sendTimeOf(ts: number): bigint {
   return BigInt(ts) * 1_000_000n + 999_999n
 }
+
+/** How many of these rising numbers are not above `id`. */
+export function countUpTo(rising: readonly bigint[], id: bigint): number {
+  let [low, high] = [0, rising.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if ((rising[middle] as bigint) <= id) low = middle + 1
+    else high = middle
+  }
+  return low
+}
