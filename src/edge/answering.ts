@@ -27,8 +27,8 @@ import { searchTopic, searchTopics } from './message-search.ts'
 import type { MessageSearch } from './message-search.ts'
 import { neededList, readable } from './phone-apps.ts'
 import type { Proxies } from './proxies.ts'
-import { historyQuery, readAs } from './reads.ts'
-import type { FirstPage, HistoryPage, ReadAnswer, TopicReader } from './reads.ts'
+import { readAs, refusalIn } from './reads.ts'
+import type { FirstPage, ReadAnswer, TopicReader } from './reads.ts'
 import type { Addressee } from './render.ts'
 import { ctrlMessage, metaMessage, replyMessage, noOwnerMessage } from './render.ts'
 import type { Subscriber } from './topics.ts'
@@ -66,8 +66,6 @@ const maxTries = 20
 const retryMs = 200
 /** What a search in all topics takes for one that cannot be read: that must not hide those behind it (P11). */
 const noMessages: ReadAnswer = { parts: [], page: null }
-/** In place of a dropped page whose messages were deleted meanwhile, or may not be read any more. */
-const emptyPage: HistoryPage = { messages: [], cutAt: null, bytes: 0 }
 /** In place of a list of reactions that had no room to wait. */
 const droppedReactions: MetaPart = { kind: 'meta', part: 'react', value: [] }
 
@@ -168,16 +166,10 @@ export class Answering {
     }
     if (asked === undefined)
       return this.#write(answer, historySteps(answer, part, frames, kept, read), frames)
-    const first = async () => {
-      const page = await kept()
-      if (page !== 'dropped') return page
-      const again = await read(historyQuery(part))
-      return again && (again.page ?? emptyPage)
-    }
     const search = this.#search(answer, asked, frames, (data) => read({ what: ['data'], data }))
     if (asked.time !== undefined)
-      return this.#write(answer, findMessageAt(search, asked.time, first))
-    return this.#write(answer, searchTopic(search, part, first), frames)
+      return this.#write(answer, findMessageAt(search, asked.time, kept))
+    return this.#write(answer, searchTopic(search, part, kept), frames)
   }
 
   async *#reactions({ reader, to, ts, react = {} }: Answer): Steps {
@@ -282,6 +274,8 @@ export class Answering {
         this.#read(reader, { what: ['sub'], sub: next }),
       )
       if (more === undefined) return yield [...frames.rest(true), noOwnerMessage(to, ts)]
+      const refusal = refusalIn(more)
+      if (refusal !== undefined) return yield [...frames.rest(true), replyMessage(to, refusal, ts)]
       rest = more.parts.find((found): found is MetaPart => found.kind === 'meta')
     }
     yield frames.rest()

@@ -31,14 +31,16 @@ export async function* historySteps(
 
   /** Null: the rest was deleted meanwhile. */
   const show = (page: HistoryPage | null | undefined): ServerMessage[] => {
-    ranges = below(ranges, page?.cutAt ?? 0)
+    const left = below(ranges, page?.cutAt ?? 0)
+    // A row may be removed before the owner reads it. That message counts as any other that was deleted meanwhile.
+    if (page) count += countIds(ranges) - countIds(left)
+    ranges = left
     if (page === undefined) return [noOwnerMessage(to, ts)]
     const reactions = new Map(page?.reactions)
     const shown = (page?.messages ?? []).map(([seq, from, at, head, content]) => {
       const data = { seq, from, ts: at, head, content }
       return frames.add(dataMessage(to.topic ?? '', data, part.anonymous, reactions.get(seq)), seq)
     })
-    count += shown.length
     return isComplete() ? [...shown, counted()] : shown
   }
 

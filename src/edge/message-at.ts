@@ -1,39 +1,56 @@
-import type { ReplyPart } from '../chat/outcome.ts'
+import type { PageMessage } from '../wire/topic-messages.ts'
 import type { MessageSearch } from './message-search.ts'
 import type { Steps } from './long-answers.ts'
-import type { HistoryPage } from './reads.ts'
-import { ctrlMessage, errorMessage, noOwnerMessage } from './render.ts'
+import { refusalIn } from './reads.ts'
+import type { FirstPage } from './reads.ts'
+import { ctrlMessage, noOwnerMessage, replyMessage } from './render.ts'
+import { ServerMessage } from './server-message.ts'
+
+/** Messages in a row that may be removed just before the owner reads them. Above: 503, and the client asks again. */
+const maxRemoved = 16
 
 /**
  * Finds the first message that the reader may see and that was written at `time` (ms) or later, and sends its number. It
  * halves the history with each question to the owner, so a million messages take 20.
  */
 export async function* findMessageAt(
-  { to, ts, asked, more }: MessageSearch,
+  search: MessageSearch,
   time: number,
-  newest: () => Promise<HistoryPage | undefined>,
+  first: () => Promise<FirstPage>,
 ): Steps {
-  const page = await newest()
+  const { to, ts, asked } = search
+  const page = await first()
   if (page === undefined) return yield [noOwnerMessage(to, ts)]
-  const [last] = page.messages
-  if (last === undefined || last[2] < time)
-    return yield [ctrlMessage(to, 204, ts, { what: 'data' })]
+  const kept = page === 'dropped' ? undefined : page.messages[0]
+  const last = kept ?? (await newestBefore(search, asked.before ?? 0))
+  if (last instanceof ServerMessage) return yield [last]
+  if (last === null || last[2] < time) return yield [ctrlMessage(to, 204, ts, { what: 'data' })]
   let found = last[0]
   let low = Math.max(asked.since ?? 1, 1)
   while (low < found) {
     const middle = Math.floor((low + found) / 2)
-    const answer = await more({ ...asked, before: middle + 1 })
-    if (answer === undefined) return yield [noOwnerMessage(to, ts)]
-    const before = answer.page?.messages[0]
-    if (before !== undefined && before[2] >= time) found = before[0]
-    else if (answer.page === null && !isNothing(answer.parts))
-      return yield [errorMessage(to, 'denied', ts)]
+    const before = await newestBefore(search, middle + 1)
+    if (before instanceof ServerMessage) return yield [before]
+    if (before !== null && before[2] >= time) found = before[0]
     else low = middle + 1
   }
   yield [ctrlMessage(to, 200, ts, { what: 'data', seq: found })]
 }
 
-/** There are no messages, or none that the reader may see. Otherwise the reader has lost the right to read. */
-function isNothing([part]: readonly ReplyPart[]): boolean {
-  return part?.kind === 'ctrl' && part.code === 204
+/** The newest message below `before` that the reader may see. Null: there is none. Otherwise the error with which the answer ends. */
+async function newestBefore(
+  { to, ts, asked, more }: MessageSearch,
+  before: number,
+): Promise<PageMessage | null | ServerMessage> {
+  for (let removed = 0; removed <= maxRemoved; removed++) {
+    const answer = await more({ ...asked, before })
+    if (answer === undefined) break
+    const refusal = refusalIn(answer)
+    if (refusal !== undefined) return replyMessage(to, refusal, ts)
+    const message = answer.page?.messages[0]
+    const named = answer.parts.find((part) => part.kind === 'history')?.ranges[0]
+    if (message !== undefined || named === undefined) return message ?? null
+    before = named[0] // its row was removed after the topic had named it
+  }
+  return noOwnerMessage(to, ts)
 }

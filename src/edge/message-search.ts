@@ -5,7 +5,7 @@ import { clientTopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { PageFrames } from './heard-deletions.ts'
 import { refusalIn } from './reads.ts'
-import type { HistoryPage, ReadAnswer } from './reads.ts'
+import type { FirstPage, HistoryPage, ReadAnswer } from './reads.ts'
 import type { Steps } from './long-answers.ts'
 import type { Addressee } from './render.ts'
 import { ctrlMessage, dataMessage, errorMessage, noOwnerMessage, replyMessage } from './render.ts'
@@ -40,7 +40,7 @@ export interface MessageSearch {
 export async function* searchTopic(
   { to, ts, asked, frames, more, charge }: MessageSearch,
   part: HistoryPart,
-  first: () => Promise<HistoryPage | undefined>,
+  first: () => Promise<FirstPage>,
 ): Steps {
   const found: number[] = []
   const end = (before: number): ServerMessage =>
@@ -67,16 +67,15 @@ export async function* searchTopic(
     return messages
   }
   const hasMore = (): boolean => next > 0
-
-  yield first().then((page) => show({ part, page }))
-  while (hasMore()) {
-    const query = { ...asked, before: next, limit: part.limit - found.length }
-    yield more(query).then((answer) => {
-      const refusal = refusalIn(answer)
-      next = 0
-      return refusal === undefined ? show(partOf(answer)) : [replyMessage(to, refusal, ts)]
-    })
+  const read = async (query: DataQuery): Promise<ServerMessage[]> => {
+    const answer = await more(query)
+    const refusal = refusalIn(answer)
+    next = 0
+    return refusal === undefined ? show(partOf(answer)) : [replyMessage(to, refusal, ts)]
   }
+
+  yield first().then((page) => (page === 'dropped' ? read(asked) : show({ part, page })))
+  while (hasMore()) yield read({ ...asked, before: next, limit: part.limit - found.length })
 }
 
 /**
