@@ -31,7 +31,7 @@ export class FlotillaClient {
   readonly #session: LiveSession
   readonly #feeds: Feeds
   readonly #events: ClientEvents
-  readonly #collectors = new Set<Pick<Collector, 'take'>>()
+  readonly #collectors = new Set<Pick<Collector, 'take'> & Partial<Collector>>()
   readonly #deps: ClientDeps
   /** The last time that a node has told, and when it came. */
   #lastTime: { readonly ts: string; readonly at: number } | null = null
@@ -386,6 +386,7 @@ export class FlotillaClient {
     const { ctrl, data, meta, pres, info } = object
     if (ctrl?.ts !== undefined) this.#lastTime = { ts: ctrl.ts, at: this.#deps.clock.monotonic() }
     if (data !== undefined) for (const collector of this.#collectors) collector.take(data)
+    else for (const collector of this.#collectors) collector.forget?.(object)
     const isLoose = this.#isLoose((data ?? meta ?? pres ?? info)?.topic ?? '') // before a handler stops
     this.#feeds.object(object)
     if (ctrl !== undefined && ctrl.id === undefined) guarded(() => this.#events.ctrl?.(ctrl))

@@ -1,4 +1,5 @@
-import type { Data } from './protocol.ts'
+import { deletedBy } from './deletions.ts'
+import type { Data, ServerObject } from './protocol.ts'
 
 export interface HistoryQuery {
   readonly since?: number
@@ -19,6 +20,8 @@ export class Collector {
   readonly #before: number
   readonly #limit: number
   readonly #found = new Map<number, Data>()
+  /** They keep their places in the page, so that no older message moves up. */
+  readonly #deleted = new Set<number>()
 
   constructor(topic: string, query: HistoryQuery) {
     this.#topic = topic
@@ -33,7 +36,15 @@ export class Collector {
     if (data.topic === this.#topic && isAsked) this.#found.set(data.seq, data)
   }
 
+  /** Leaves out what the object calls deleted: the caller has heard of that before the page ends, and would keep it. */
+  forget(object: ServerObject): void {
+    const isDeleted = deletedBy(object)
+    if (isDeleted === undefined || (object.pres ?? object.meta)?.topic !== this.#topic) return
+    for (const seq of this.#found.keys()) if (isDeleted(seq)) this.#deleted.add(seq)
+  }
+
   messages(): readonly Data[] {
-    return [...this.#found.values()].toSorted((a, b) => a.seq - b.seq).slice(-this.#limit)
+    const page = [...this.#found.values()].toSorted((a, b) => a.seq - b.seq).slice(-this.#limit)
+    return page.filter(({ seq }) => !this.#deleted.has(seq))
   }
 }

@@ -1,4 +1,5 @@
 import { assert } from '../assert.ts'
+import type { DeletedSeqs } from './deletions.ts'
 
 /** The messages since to before - 1, which must be fetched from history. */
 export interface SeqSpan {
@@ -85,6 +86,11 @@ export class Cursor<M> {
     if (low <= this.last + 1 || this.#gone.size < maxHeld)
       this.#gone.add({ since: low, before: hi })
     this.#drain()
+  }
+
+  /** What waits here and was deleted is missing again. Its reader has heard of the deletion, and would keep it. */
+  forget(isDeleted: DeletedSeqs): void {
+    for (const seq of this.#held.keys()) if (isDeleted(seq)) this.#held.delete(seq)
   }
 
   /** Takes the topic's seq, as the server gave it after an attach. */

@@ -1,3 +1,4 @@
+import { deletedBy } from './deletions.ts'
 import { guarded } from './guarded.ts'
 import type { LiveSession } from './live-session.ts'
 import { isFinal, outcomeOf, type CallOutcome } from './outcome.ts'
@@ -75,6 +76,8 @@ export class Feeds {
     const { ctrl, data, meta, pres, info } = object
     if (data !== undefined) this.#arrived(data)
     if (ctrl !== undefined) this.#evicted(ctrl)
+    const isDeleted = deletedBy(object)
+    if (isDeleted) for (const reader of this.of((pres ?? meta)!.topic)) reader.forget(isDeleted)
     if (meta !== undefined) this.#takeMeta(meta)
     if (info !== undefined)
       for (const reader of this.of(info.topic)) this.#tell(reader, (it) => it.info?.(info))

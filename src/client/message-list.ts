@@ -1,5 +1,6 @@
 import { realClientDeps, type ClientDeps } from './client-deps.ts'
 import type { FlotillaClient } from './client.ts'
+import { deletedBy, type DeletedSeqs } from './deletions.ts'
 import { guarded } from './guarded.ts'
 import { isFinal, type CallOutcome } from './outcome.ts'
 import type { Data } from './protocol.ts'
@@ -13,12 +14,12 @@ export interface ShownMessages {
   readonly ended: CallOutcome | null
 }
 
-type DeletedRanges = readonly { readonly low: number; readonly hi?: number }[] | undefined
-
 /** How many messages are kept, unless the caller says otherwise. */
 const usuallyKept = 500
 /** Pause before the client attaches or asks again after a failure that may pass, ms. */
 const retryMs = 500
+/** Pages in a row whose messages may all be deleted on their way. Above: the list asks for no older ones. */
+const maxEmptyPages = 4
 
 /**
  * The messages of a topic for user interfaces: `useSyncExternalStore(list.subscribe, list.current, list.current)` in React.
@@ -74,9 +75,14 @@ export class MessageList {
     while (turn === this.#turn) {
       const { outcome, subscription } = await this.#client.subscribe(this.#topic, {
         since: this.#since,
-        data: (data) => turn === this.#turn && this.#add(data),
-        pres: ({ what, delseq }) => what === 'del' && this.#remove(delseq as DeletedRanges),
-        meta: ({ del }) => this.#remove(del?.delseq),
+        data: (data) => turn === this.#turn && this.#add(turn, data),
+        pres: (pres) => {
+          this.#remove(deletedBy({ pres }))
+          // Who may not read hears of no deletions.
+          const isOwn = !pres.src || pres.src === this.#client.user
+          if (pres.what === 'acs' && isOwn) void this.#readDeleted(turn)
+        },
+        meta: (meta) => this.#remove(deletedBy({ meta })),
         attached: () => void this.#readDeleted(turn),
         ended: (why) => turn === this.#turn && this.#change({ ended: why }),
       })
@@ -114,6 +120,7 @@ export class MessageList {
   /** Goes back by pages. Seqs do not say how far: deletions leave gaps, and a restore one of a million. */
   async #readOlder(turn: number, next: number): Promise<void> {
     const live = (this.#since ??= next)
+    let emptyPages = 0
     while (turn === this.#turn && this.#hasOlder) {
       const before = this.#shown.messages[0]?.seq ?? live
       const { outcome, messages } = await this.#client.history(this.#topic, { before, limit: 100 })
@@ -121,8 +128,11 @@ export class MessageList {
       if (isFinal(outcome)) return this.#change({ ended: outcome })
       if (outcome.kind !== 'ok') await this.#pause()
       else {
-        const all = [...messages, ...this.#shown.messages]
-        this.#hasOlder = messages.length > 0 && all.length < this.#keep
+        const { messages: shown } = this.#shown
+        const all = [...messages.filter(({ seq }) => seq < (shown[0]?.seq ?? live)), ...shown]
+        emptyPages = messages.length > 0 ? 0 : emptyPages + 1
+        const isEnd = emptyPages > (outcome.code === 208 ? maxEmptyPages : 0)
+        this.#hasOlder = !isEnd && all.length < this.#keep
         if (messages.length > 0) this.#change({ messages: all.slice(-this.#keep) })
       }
     }
@@ -132,16 +142,17 @@ export class MessageList {
     return new Promise((resolve) => this.#deps.timers.after(retryMs, resolve))
   }
 
-  #add(data: Data): void {
+  #add(turn: number, data: Data): void {
+    const wasRefused = this.#shown.ended !== null
     this.#since = data.seq + 1
     this.#change({ messages: [...this.#shown.messages, data].slice(-this.#keep), ended: null })
+    if (wasRefused) void this.#readOlder(turn, data.seq)
   }
 
-  #remove(ranges: DeletedRanges = []): void {
+  #remove(isDeleted: DeletedSeqs | undefined): void {
+    if (isDeleted === undefined) return
     const { messages } = this.#shown
-    const left = messages.filter(
-      ({ seq }) => !ranges.some(({ low, hi = low + 1 }) => seq >= low && seq < hi),
-    )
+    const left = messages.filter(({ seq }) => !isDeleted(seq))
     if (left.length < messages.length) this.#change({ messages: left })
   }
 

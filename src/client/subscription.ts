@@ -1,4 +1,5 @@
 import { Cursor, type SeqSpan } from './cursor.ts'
+import type { DeletedSeqs } from './deletions.ts'
 import { guarded } from './guarded.ts'
 import type { CallOutcome } from './outcome.ts'
 import type { Data, Info, Meta, Pres } from './protocol.ts'
@@ -72,6 +73,11 @@ export class Subscription {
   /** The messages low to hi - 1 will not come. */
   deleted(low: number, hi: number): void {
     this.#cursor.deleted(low, hi)
+  }
+
+  /** Messages that still wait for their turn are not delivered if they were deleted. */
+  forget(isDeleted: DeletedSeqs): void {
+    this.#cursor.forget(isDeleted)
   }
 
   /** Takes the topic's seq, as `{meta desc}` gave it after an attach. */

@@ -64,6 +64,29 @@ test('a list of messages grows, forgets what is deleted, and goes on where it wa
   }
 }, 60_000)
 
+test('a list forgets what was deleted while its user might not read', async () => {
+  const node = await startNode()
+  const ben = new FlotillaClient({ addresses: [node.client], apiKey: node.apiKey })
+  try {
+    using ann = await owner(node)
+    await ben.connect()
+    await ben.createAccount({ login: 'ben', password: 'correct horse' })
+    const list = new MessageList(ben, ann.topic)
+    const texts = () => list.current().messages.map(({ content }) => content)
+    for (const text of ['one', 'two']) await ann.say(text)
+    list.subscribe(() => {})
+    await expect.poll(texts, { timeout: 10_000 }).toEqual(['one', 'two'])
+    await ann.client.set(ann.topic, { sub: { user: ben.user, mode: 'JWP' } })
+    await ann.client.del(ann.topic, 'msg', { delseq: [{ low: 1 }], hard: true })
+    await ann.say('three')
+    await ann.client.set(ann.topic, { sub: { user: ben.user, mode: 'JRWP' } })
+    await expect.poll(texts, { timeout: 10_000 }).toEqual(['two', 'three'])
+  } finally {
+    ben.close()
+    await node.close()
+  }
+}, 60_000)
+
 test('several lists show the same topic, each from its own place, and one may go', async () => {
   const node = await startNode()
   try {

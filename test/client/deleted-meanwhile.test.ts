@@ -1,0 +1,83 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { FlotillaClient, MessageList } from '../../src/client/client.ts'
+import { FakeCluster, type FakeNode, type FakeSession } from './fake-server.ts'
+
+let cluster: FakeCluster
+let node: FakeNode
+let client: FlotillaClient
+let session: FakeSession
+
+beforeEach(async () => {
+  cluster = new FakeCluster()
+  node = await cluster.start()
+  client = new FlotillaClient({ addresses: [node.address], apiKey: cluster.apiKey })
+  await client.connect(2_000)
+  await client.createAccount({ login: 'ann', password: 'secret' })
+  session = [...node.sessions][0]!
+})
+afterEach(() => {
+  client.close()
+  cluster.stop()
+})
+
+const seqsOf = (list: MessageList) => list.current().messages.map(({ seq }) => seq)
+
+/** Deletes a message, and tells the session as a `pres`, or as the answer to a `{get del}`. */
+function erase(low: number, how = 'pres'): void {
+  cluster.delete('slf', low)
+  const del = { clear: 1, delseq: [{ low }] }
+  if (how === 'pres') session.send({ pres: { topic: 'slf', what: 'del', ...del } })
+  else session.send({ meta: { id: 'earlier', topic: 'slf', del } })
+}
+
+/** `task` runs before the next page of history is answered, and may give the code that ends it. */
+function atNextPage(task: () => number | void): void {
+  node.fault = (verb, { what }) => {
+    if (verb !== 'get' || what !== 'data') return undefined
+    node.fault = () => undefined
+    return task() ?? undefined
+  }
+}
+
+test.for(['pres', 'meta'])(
+  'a message that is deleted while it waits behind a hole is not shown: %s',
+  async (how) => {
+    cluster.resumes = false
+    cluster.publish('slf', 'usrBen', 'first')
+    const list = new MessageList(client, 'slf', { since: 1 })
+    list.subscribe(() => {})
+    await expect.poll(() => seqsOf(list)).toEqual([1])
+    atNextPage(() => erase(3, how))
+    node.loseLive = (seq) => seq === 2
+    for (const text of ['the hole', 'deleted', 'last']) cluster.publish('slf', 'usrBen', text)
+    await expect.poll(() => seqsOf(list)).toEqual([1, 2, 4])
+  },
+)
+
+test.for([
+  ['a part', [2, 3], [1, 2]],
+  ['all', [3], [1, 2]],
+] as const)(
+  'if %s of a page is deleted before its end, a list shows what is left, and goes on to older ones',
+  async ([, page, shown]) => {
+    for (const text of ['one', 'two', 'three']) cluster.publish('slf', 'usrBen', text)
+    atNextPage(() => {
+      for (const seq of page) session.data('slf', cluster.topic('slf').messages[seq - 1]!)
+      erase(3)
+      return 208
+    })
+    const list = new MessageList(client, 'slf')
+    list.subscribe(() => {})
+    await expect.poll(() => seqsOf(list)).toEqual(shown)
+  },
+)
+
+test('a list that was refused older messages gets them when it may read again', async () => {
+  cluster.publish('slf', 'usrBen', 'old')
+  atNextPage(() => 403)
+  const list = new MessageList(client, 'slf')
+  list.subscribe(() => {})
+  await expect.poll(() => list.current().ended?.code).toBe(403)
+  cluster.publish('slf', 'usrBen', 'new')
+  await expect.poll(() => seqsOf(list)).toEqual([1, 2])
+})
