@@ -305,7 +305,7 @@ export class KimHistory {
     }
     const found = new Map<bigint, DataObject>()
     for (const [topic, seqs] of wanted) {
-      await this.attach(topic)
+      if ((await this.#patiently(() => this.attach(topic))) >= 500) return undefined
       for (let at = 0; at < seqs.length; at += pageSize) {
         const some = new Set(seqs.slice(at, at + pageSize))
         const ranges = [...some].toSorted((a, b) => a - b).map((low) => ({ low }))
@@ -369,7 +369,10 @@ export class KimHistory {
           resolve(code)
         })
       })
-    if ((await this.#patiently(ask)) >= 500) return undefined
+    let code = await this.#patiently(ask)
+    // All of the page was deleted on its way. That says nothing about older messages.
+    if (code === 208 && found.size === 0) code = await this.#patiently(ask)
+    if (code >= 500) return undefined
     // The stream may have brought older ones meanwhile. The next page must not begin below those.
     return [...found.values()].toSorted((a, b) => b.seq - a.seq).slice(0, pageSize)
   }

@@ -131,6 +131,41 @@ test.for([
   },
 )
 
+/** A chat of 250 messages. `before` may say how a request ends; then no messages come. */
+function longChat(before: (verb: string, count: number) => number | undefined): KimHistory {
+  const [topic, ts] = ['grpAbcDefGhiJk', new Date(1.8e12).toISOString()]
+  let count = 0
+  const client = {
+    paysForQuestions: async () => {},
+    request(verb: string, { data }: any, answered: (ctrl: object) => void) {
+      const code = before(verb, ++count)
+      if (verb === 'get' && code === undefined) {
+        const low = Math.max(data.before - 100, 1)
+        for (let seq = data.before - 1; seq >= low; seq--)
+          history.takes({ topic, seq, ts } as never)
+      }
+      answered({ code: code ?? 208, params: { seq: 250 } })
+    },
+  } as unknown as TranslatedClient
+  const services = {
+    clock: { now: () => 1.8e12 },
+    topics: topicsWith([topic], () => ({ touched: 1.8e12, seq: 250, recv: 0 })),
+  } as unknown as ProtocolServices
+  const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId)
+  return history
+}
+
+test('an index goes on behind a page that was deleted on its way', async () => {
+  const history = longChat((_verb, count) => (count === 3 ? 208 : undefined))
+  expect(await history.later(0n)).toHaveLength(250)
+})
+
+test('contents are not empty, as of deleted messages, because their topic does not let the session in now', async () => {
+  const history = longChat((verb) => (verb === 'sub' ? 503 : 403))
+  const id = history.note({ topic: 'grpAbcDefGhiJk', seq: 1, ts: new Date(1.8e12).toISOString() })
+  expect(await history.contents([id])).toBeUndefined()
+})
+
 test('each acknowledgement marks its message, also when more have come than are remembered', () => {
   const marks: number[] = []
   const client = {
