@@ -108,7 +108,10 @@
   const loadMessages = async (topic, since, before, limit = before - since) => {
     const data = { since, before, limit }
     const isAsked = (/** @type {Message} */ { seq }) => seq >= since && seq < before
-    const { ctrl, messages } = await ask({ topic, data }, undefined, isAsked)
+    const read = () => ask({ topic, data }, undefined, isAsked)
+    const first = await read()
+    // What was deleted on its way counts, but does not come. Such a page would pass for the last one.
+    const { ctrl, messages } = first.messages.length < first.ctrl?.params?.count ? await read() : first
     if (ctrl === undefined || ctrl.code >= 300) throw new Error(problemOf(topic, ctrl))
     return messages
   }
