@@ -13,7 +13,7 @@ import { cutTo, kimContentOf, convertedTo, withoutContent } from './contents.ts'
 import type { KimContent } from './contents.ts'
 import { FoundMessages, maxFound, maxOfChat } from './found-messages.ts'
 import type { FoundMessage } from './found-messages.ts'
-import { messageIdOf, timeIn } from './message-id.ts'
+import { countUpTo, messageIdOf, timeIn } from './message-id.ts'
 import { ConversionPace } from './conversion-pace.ts'
 
 /** Messages that are read at a time. */
@@ -305,7 +305,7 @@ export class KimHistory {
     }
     const found = new Map<bigint, DataObject>()
     for (const [topic, seqs] of wanted) {
-      await this.attach(topic)
+      if ((await this.#patiently(() => this.attach(topic))) >= 500) return undefined
       for (let at = 0; at < seqs.length; at += pageSize) {
         const some = new Set(seqs.slice(at, at + pageSize))
         const ranges = [...some].toSorted((a, b) => a - b).map((low) => ({ low }))
@@ -369,7 +369,10 @@ export class KimHistory {
           resolve(code)
         })
       })
-    if ((await this.#patiently(ask)) >= 500) return undefined
+    let code = await this.#patiently(ask)
+    // All of the page was deleted on its way. That says nothing about older messages.
+    if (code === 208 && found.size === 0) code = await this.#patiently(ask)
+    if (code >= 500) return undefined
     // The stream may have brought older ones meanwhile. The next page must not begin below those.
     return [...found.values()].toSorted((a, b) => b.seq - a.seq).slice(0, pageSize)
   }
@@ -385,14 +388,3 @@ export class KimHistory {
 }
 
 const empty = { type: 0, body: '', extra: '' }
-
-/** How many of these rising numbers are not above `id`. */
-function countUpTo(rising: readonly bigint[], id: bigint): number {
-  let [low, high] = [0, rising.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((rising[middle] as bigint) <= id) low = middle + 1
-    else high = middle
-  }
-  return low
-}
