@@ -230,7 +230,7 @@ export class Answering {
 
   async *#list(answer: Answer, part: ListPart): Steps {
     const { reader, to, ts } = answer
-    const { cards, ask, debts, rows } = this.#deps
+    const { cards, ask, debts } = this.#deps
     const { uid } = reader.subscriber
     const payer = payerOf(reader.subscriber)
     // One question for its place in the list, and one for its row.
@@ -238,7 +238,7 @@ export class Answering {
     const frames = new ListFrames(to, ts)
     const offline = (topic: TopicName) => this.#deps.proxies.get(topic)?.shownOffline(uid)
     const list = (until: number) =>
-      meList(neededList(reader.subscriber, part), { uid, payer, cards, ask, offline, rows }, until)
+      meList(neededList(reader.subscriber, part), { uid, payer, cards, ask, offline }, until)
     const steps = this.#lists.inTurn(answer, part.topics.length, list)
     if (!(yield* this.#framed(answer, frames, steps))) return
     yield frames.count === 0 ? [ctrlMessage(to, 204, ts, { what: 'sub' })] : frames.rest()

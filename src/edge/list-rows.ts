@@ -12,7 +12,7 @@ import type { WorkDebts } from './work-debts.ts'
 /** Rows of one list that are asked for at the same time. */
 const rowsAtOnce = 16
 /** Rows of all lists that are under way. Nobody knows their size before they come. Above: they wait, and users take turns. */
-export const maxRowsUnderWay = 64
+export const maxRowsUnderWay = 512
 /** A row keeps its place for so long, ms. Otherwise an owner that hangs would stop all lists. */
 const placeMs = 2_000
 /** A row that takes more memory is large, bytes. */
@@ -46,7 +46,8 @@ export function weightOf(value: Json): number {
 }
 
 /**
- * Fetches the rows of all lists that hold cards: members, chats, hits of searches. Most rows are small, but each may take
+ * Fetches the rows of members and of hits of searches. Lists of chats take turns instead (ListTurns).
+ * Most rows are small, but each may take
  * megabytes. So only so many are under way on a node, and who gets large ones gets them one by one, and pays in between (P10).
  */
 export class ListRows {
@@ -81,10 +82,7 @@ export class ListRows {
       const some = items.slice(at, at + rowsAtOnce)
       const rows: Json[] = []
       let count = await this.#together(payer, some, fetch, rows, isFirst ? until : undefined)
-      if (count === 0) {
-        if (isFirst) yield [] // a list of chats gives up its turn, for this may take long
-        count = await this.#alone(payer, some[0] as Item, fetch, rows)
-      }
+      if (count === 0) count = await this.#alone(payer, some[0] as Item, fetch, rows)
       at += count ?? 0
       yield count === undefined ? undefined : rows
     }

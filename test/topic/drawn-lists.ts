@@ -252,7 +252,7 @@ class Lists implements Story {
     const [ann, ben] = this.#users
     const isWhole = (await stays(ann)) !== null && (await stays(ben)) !== null
     const fresh = this.#keepers.map((keeper, at) => (keeper.hasEnded ? null : this.#keep(at)))
-    await pass(this.#world, 200)
+    await pass(this.#world, 100)
     const found = fresh.flatMap((it, at) =>
       it ? differences(this.#keepers[at]!, it, isWhole) : [],
     )

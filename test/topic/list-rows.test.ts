@@ -13,7 +13,9 @@ import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 const large = 'x'.repeat(100_000)
-const kinds = ['members', 'chats', 'hits'] as const
+const kinds = ['members', 'hits'] as const
+/** Users whose first 16 rows are more than twice as many as may be under way. */
+const crowd = maxRowsUnderWay / 8 + 8
 type Row = { readonly [key: string]: Json }
 
 /** Lists whose questions for rows are open until the test answers them. `room`: for rows that wait, bytes. */
@@ -43,7 +45,7 @@ function bench(room = Infinity) {
   const searches = new Searches(deps as never)
 
   /** Returns what the user gets. */
-  const list = (kind: (typeof kinds)[number], uid: string, first: Row = {}) => {
+  const list = (kind: (typeof kinds)[number] | 'chats', uid: string, first: Row = {}) => {
     const got: { readonly more?: true; readonly sub: Row[] }[] = []
     const deliver = ({ json }: ServerMessage) => {
       const { meta } = JSON.parse(json)
@@ -93,9 +95,9 @@ test.each(kinds)(
   'P10: only so many rows of %s are under way, and users take turns',
   async (kind) => {
     const { list, answerAll } = bench()
-    for (let n = 0; n < 20; n++) list(kind, `user${n}`)
+    for (let n = 0; n < crowd; n++) list(kind, `user${n}`)
     expect(await answerAll('small')).toHaveLength(maxRowsUnderWay)
-    expect(new Set(await answerAll('small')).size).toBeGreaterThanOrEqual(16)
+    expect(new Set(await answerAll('small')).size).toBeGreaterThan(maxRowsUnderWay / 16)
   },
 )
 
@@ -115,6 +117,9 @@ test('P10: few single rows are under way, and after 16 small ones they come toge
   let asked: string[] = []
   for (let n = 0; n < 3; n++) asked = await answerAll(large)
   expect(asked).toHaveLength(maxSingleRows)
+  await finish('small') // fewer than 16 were left of each list
+  list('members', 'user29')
+  expect(await answerAll('small')).toHaveLength(1)
   await finish('small')
   list('members', 'user29')
   expect(await answerAll('small')).toHaveLength(16)
@@ -162,14 +167,14 @@ test.each([
 
 test.each(kinds)('P10: a row of %s that has waited gets a whole deadline', async (kind) => {
   const { list, answerAll, open } = bench()
-  for (let n = 0; n < 20; n++) list(kind, `user${n}`)
+  for (let n = 0; n < crowd; n++) list(kind, `user${n}`)
   await answerAll('small')
   expect(open.map(({ until }) => until)).toEqual(Array(maxRowsUnderWay).fill(undefined))
 })
 
 test('rows that wait for an owner that hangs, or is lost, stop no others', async () => {
   const { time, calls, open, list } = bench()
-  for (let n = 0; n < 20; n++) list('members', `user${n}`)
+  for (let n = 0; n < crowd; n++) list('members', `user${n}`)
   await turn()
   time.advance(2_000)
   await turn()
@@ -177,5 +182,5 @@ test('rows that wait for an owner that hangs, or is lost, stop no others', async
   calls.lacksOwner = true
   time.advance(2_000)
   await turn()
-  expect(open).toHaveLength(20 * 16)
+  expect(open).toHaveLength(crowd * 16)
 })
