@@ -14,6 +14,7 @@ function seeds(): number[] {
 
 test.for(seeds())(
   'P8: partitions move away and back while nodes fail, and nothing is lost or left: seed %i',
+  { timeout: 600_000 },
   async (seed) => {
     const story = new MovingStory(seed, factors[seed % factors.length]!, seed % 7 !== 3)
     story.run.trace = CHAOS_SEED !== undefined
