@@ -1,7 +1,8 @@
 import type { ClientDeps } from './client-deps.ts'
-import type { LiveSessionOptions, RequestOptions } from './live-session.ts'
+import type { RequestOptions } from './live-session.ts'
 import type { CallOutcome } from './outcome.ts'
 import type { Ctrl, Data, Info, Meta, Pres } from './protocol.ts'
+import type { LiveSessionOptions } from './session-options.ts'
 
 export interface ClientOptions extends LiveSessionOptions {
   readonly deps?: ClientDeps

@@ -211,7 +211,7 @@ export class FlotillaClient {
 
   /** Sends `{get}` and waits for one answer for each word of `query.what`. */
   async get(topic: string, query: GetRequest): Promise<RequestAnswer> {
-    const answers = query.what.split(' ').filter((word) => word !== '').length
+    const answers = new Set(query.what.split(' ').filter((word) => word !== '')).size
     return await this.request('get', { topic, ...query }, { answers })
   }
 

@@ -8,6 +8,8 @@ import { secretFields } from './protocol.ts'
 import type { Ctrl, Secret, ServerObject, RequestVerb } from './protocol.ts'
 import { Reconnect } from './reconnect.ts'
 import { ClientRequests, type AnswerDone } from './requests.ts'
+import type { LiveSessionOptions } from './session-options.ts'
+import { TokenRenewal } from './token-renewal.ts'
 import type { ClientDeps } from './client-deps.ts'
 
 export type LiveSessionState =
@@ -15,46 +17,16 @@ export type LiveSessionState =
   | 'ready' // connected, and logged in if there is a user
   | 'closed'
 
-export interface LiveSessionOptions {
-  /** `host:port`, `ws://…` or `wss://…` of one or more nodes; `http` counts as `ws`. Any node serves any user. */
-  readonly addresses: readonly string[]
-  /**
-   * Ask a node which ones are the best before each new connection, and learn of those that `addresses` lacks. For
-   * clients that reach every node at its own address. Default: false.
-   */
-  readonly discover?: boolean | Discovery
-  readonly apiKey?: string
-  /** Whom to trust at `wss://` addresses, in Node (`SecureContext` of node:tls). If missing: the authorities that it knows. */
-  readonly secureContext?: object
-  /** The name that their certificates are for, if `addresses` have another one. Needs a `secureContext`. */
-  readonly serverName?: string
-  readonly userAgent?: string
-  /** Of the person, such as `de-CH`. Default: that of the browser. */
-  readonly language?: string
-  /** Default deadline of a request, ms. One that is sent gets 1 s more for each 5 kB. */
-  readonly requestTimeoutMs?: number
-  readonly connectTimeoutMs?: number
-  /** A connection on which nothing arrives for this long is given up, ms. The next one gets twice as long. */
-  readonly silenceMs?: number
-  /**
-   * For phones: be silent for as long as the network and the server allow, up to minutes, instead of 5 s. So a
-   * dead connection is noticed later. Default: false.
-   */
-  readonly longPauses?: boolean
-  /** Pause between two rounds over the addresses, ms. */
-  readonly backoff?: { readonly minMs: number; readonly maxMs: number }
-}
-
 export interface LiveSessionEvents {
   /** Requests made now go before those that waited. */
-  resuming(): void
+  resuming?(): void
   /** The requests that waited have been sent. */
-  ready(): void
+  ready?(): void
   /** The connection is gone. A new one is being made. */
-  lost(why: string): void
+  lost?(why: string): void
   /** The server no longer accepts the saved login. The session goes on without a user. */
-  loggedOut(why: CallOutcome): void
-  object(object: ServerObject): void
+  loggedOut?(why: CallOutcome): void
+  object?(object: ServerObject): void
 }
 
 export interface RequestOptions {
@@ -79,6 +51,7 @@ export class LiveSession {
   readonly #events: LiveSessionEvents
   readonly #requests: ClientRequests
   readonly #reconnect: Reconnect
+  readonly #renewal: TokenRenewal
   readonly #longestPause = new LongestPause()
   #state: LiveSessionState = 'connecting'
   /** Where notices should go. Null: nowhere. Undefined: this session was told of no device. */
@@ -91,6 +64,8 @@ export class LiveSession {
   /** Tried in this order. */
   #secrets: readonly Secret[] = []
   #waiting: { readonly id: string; readonly text: string }[] = []
+  /** Of the latest `{ctrl}`. */
+  #ts = ''
   #cancelRetry: Cancel = () => {}
   readonly #whenReady = new Set<(outcome: CallOutcome) => void>()
   /** Of the last connection that ended or never began, for people. */
@@ -106,6 +81,11 @@ export class LiveSession {
       throw new TypeError("addresses must be a list such as ['localhost:6060']")
     const addresses = options.addresses.map((it) => `${it}`.replace(/^http(?=s?:\/\/)/, 'ws'))
     this.#reconnect = new Reconnect(addresses, backoff, deps.random)
+    this.#renewal = new TokenRenewal(
+      deps.timers,
+      (token, done) => this.#logInAside(token, done),
+      (outcome) => this.keepLogin(outcome, null),
+    )
   }
 
   get state(): LiveSessionState {
@@ -182,13 +162,24 @@ export class LiveSession {
   /** Remembers the login for the next connection, if this answer to `{login}` or `{acc}` has brought one. */
   keepLogin(outcome: CallOutcome, basic: Secret | null): void {
     if (outcome.kind !== 'ok' || outcome.code >= 300) return
-    const { user, token } = outcome.params
+    const { user, token, expires } = outcome.params
     if (typeof user !== 'string' || typeof token !== 'string') return
     this.user = user
     const kept: Secret[] = [{ scheme: 'token', token }]
     const others = basic === null ? this.#secrets : [basic]
     for (const secret of others) if (secret.scheme === 'basic') kept.push(secret)
     this.#secrets = kept
+    this.#renewal.keep(token, Date.parse(this.#ts), Date.parse(`${expires}`))
+  }
+
+  #logInAside(token: string, done: (outcome: CallOutcome) => void): Cancel {
+    const other = new LiveSession(this.#options, this.#deps, {})
+    const body = secretFields({ scheme: 'token', token })
+    other.request('login', body, { timeoutMs: renewalMs }, ({ outcome }) => {
+      if (other.state !== 'closed') done(outcome)
+    })
+    void other.connect()
+    return () => other.close()
   }
 
   /** Drops the connection as if it had broken. */
@@ -200,6 +191,7 @@ export class LiveSession {
     if (this.#state === 'closed') return
     this.#state = 'closed'
     this.#cancelRetry()
+    this.#renewal.stop()
     this.#connection?.close('closed here')
     this.#requests.close()
     this.#settleReady(notSent('closed'))
@@ -286,7 +278,8 @@ export class LiveSession {
       } else {
         this.user = null
         this.#secrets = []
-        this.#events.loggedOut(outcome)
+        this.#renewal.stop()
+        this.#events.loggedOut?.(outcome)
         this.#becomeReady()
       }
     })
@@ -296,14 +289,14 @@ export class LiveSession {
     if (this.#state !== 'connecting') return
     this.#state = 'ready'
     this.#reconnect.succeeded()
-    this.#events.resuming()
+    this.#events.resuming?.()
     const waiting = this.#waiting
     this.#waiting = []
     for (const { id, text } of waiting) if (this.#requests.isOpen(id)) this.#transmit(id, text)
     // The request for it may have run out of time.
     const wanted = this.#wantedDevice
     if (wanted !== undefined && wanted !== this.#device) this.setDevice(wanted, () => {})
-    this.#events.ready()
+    this.#events.ready?.()
     this.#settleReady(readyOutcome)
   }
 
@@ -320,11 +313,12 @@ export class LiveSession {
   #receive(object: ServerObject): void {
     const { ctrl, meta } = object
     if (ctrl !== undefined) {
+      this.#ts = ctrl.ts ?? ''
       this.#requests.ctrl(ctrl)
       if (isShutdown(ctrl)) this.#drain()
     }
     if (meta !== undefined) this.#requests.meta(meta)
-    this.#events.object(object)
+    this.#events.object?.(object)
     if (this.#isDraining && !this.#requests.isAwaiting) this.#connection?.close('server shutdown')
   }
 
@@ -348,7 +342,7 @@ export class LiveSession {
     this.#state = 'connecting'
     this.#requests.connectionLost()
     this.#whyLost = ` (${why})`
-    this.#events.lost(why)
+    this.#events.lost?.(why)
     if (why === keyRefused) this.#settleReady(notSent(why))
     this.#attempt()
   }
@@ -383,3 +377,6 @@ const discoveryMs = 1_000
 
 /** How long answers are waited for after the node has said that it shuts down, ms. */
 const drainMs = 1_000
+
+/** How long one attempt to renew the token may look for a node, ms. */
+const renewalMs = 20_000

@@ -145,7 +145,7 @@ describe('a client', () => {
     const notKnown = { outcome: { kind: 'fail', code: 501 } }
     expect(await anna.search(topic, 'lunch')).toMatchObject({ ...notKnown, messages: [] })
     expect(await anna.firstSince(topic, new Date())).toMatchObject({ ...notKnown, seq: null })
-    const { metas } = await anna.get(topic, { what: 'desc sub' })
+    const { metas } = await anna.get(topic, { what: 'desc sub desc' })
     expect(metas.map((meta) => meta.desc?.seq ?? meta.sub?.length)).toEqual([5, 1])
     expect(await ben.leave(topic)).toMatchObject({ code: 200 })
     expect(await ben.publish(topic, 'x')).toMatchObject({ kind: 'fail', code: 409 })

@@ -19,6 +19,8 @@ export class FakeCluster {
   /** The code without which nobody signs up. Null: everybody may. */
   invitation: string | null = null
   readonly tokens = new Map<string, string>()
+  /** The end of the tokens that logins give, ms since 1970. */
+  tokensExpire = 0
   readonly topics = new Map<string, { messages: StoredMessage[]; public: unknown }>()
   readonly keys = new Map<string, number>()
   readonly nodes: FakeNode[] = []
@@ -259,7 +261,8 @@ export class FakeSession {
     tokens.set(token, user)
     this.user = user
     this.#state = 'auth'
-    this.ctrl(id, 200, 'ok', { params: { user, token, expires: new Date(0).toISOString() } })
+    const expires = new Date(this.node.cluster.tokensExpire).toISOString()
+    this.ctrl(id, 200, 'ok', { params: { user, token, expires } })
   }
 
   #chat(verb: string, body: Body, extra: Body | undefined): void {
