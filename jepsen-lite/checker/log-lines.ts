@@ -13,10 +13,11 @@ export const logLines: Checker = {
       if (op.f === 'log-missing') findings.doubt(`the log of ${op.node} is missing`)
       if (op.f !== 'log') continue
       const { pattern, line } = fields(op)
+      const did = pattern === 'unexpected end' ? 'had an' : 'logged'
       findings.anomaly({
         kind: 'log-pattern',
         invariant: 'P11',
-        says: `${op.node} logged ${String(pattern)}: ${String(line).slice(0, 300)}`,
+        says: `${op.node} ${did} ${String(pattern)}: ${String(line).slice(0, 300)}`,
         ops: [op.index],
       })
     }

@@ -88,7 +88,7 @@ export class Findings {
 
   /** For a checker that is not always given something to judge: `why` is told if it has counted and doubted nothing. */
   verdictOrNotChecked(why: string): Verdict {
-    const isEmpty = Object.keys(this.#counts).length === 0 && this.#doubts.length === 0
+    const isEmpty = Object.keys(this.#counts).length + this.#doubts.length + this.#total === 0
     return { ...this.verdict(), ...(isEmpty && { notChecked: why }) }
   }
 

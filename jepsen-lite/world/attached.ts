@@ -41,6 +41,8 @@ interface AttachedNode {
   readonly owed: Set<Remedy>
   /** The start of it that a command seems to have ended, and that command; until it is back. */
   ended?: { readonly boot: string; readonly by: NodeCommandName } | undefined
+  /** The start of it that must last: the one last seen since we have left it alone. Each harm makes a new object. */
+  life: { boot?: string }
   /** Settles when its last command is over. */
   last: Promise<unknown>
 }
@@ -121,6 +123,7 @@ export class AttachedWorld implements World {
         proxy,
         commands,
         owed: new Set(),
+        life: { boot: status.node.bootId },
         last: Promise.resolve(),
       })
       await tryDoor(this.directAddress(node.name))
@@ -239,9 +242,12 @@ export class AttachedWorld implements World {
 
   async observe(final: boolean): Promise<OpDraft[]> {
     const facts = await Promise.all(
-      this.#holders.map(async ({ name, view }) => {
+      this.#holders.map(async (node) => {
+        const { name, view, owed } = node
+        const life = owed.size === 0 ? node.life : undefined
         const [status, ring] = await Promise.all([view.status(), view.ring()])
-        return factsOf(name, status, ring, { final, replicas: this.#replicas })
+        const ends = status && life === node.life ? ownEnds(node, status.node.bootId) : []
+        return [...factsOf(name, status, ring, { final, replicas: this.#replicas }), ...ends]
       }),
     )
     return facts.flat()
@@ -259,6 +265,7 @@ export class AttachedWorld implements World {
     return this.#inTurn(name, async (node) => {
       if (this.#stopping) throw new CouldNotRun('the run is being stopped')
       node.owed.add(remedy)
+      node.life = {} // also for a pause, which a supervisor may take for a hang
       await (remedy === 'restart' ? end(node, how) : hold(node))
     })
   }
@@ -287,6 +294,16 @@ export class AttachedWorld implements World {
     if (!node) throw new Error(`there is no node ${name}`)
     return node
   }
+}
+
+/** A supervisor starts a node that has crashed so soon that nothing else may show it. */
+function ownEnds({ name, life }: AttachedNode, boot: string): OpDraft[] {
+  const before = life.boot ?? boot
+  life.boot = boot
+  if (boot === before) return []
+  const line = 'it has started anew, and no command of this run had ended it. Its own log says why'
+  const value = { pattern: 'unexpected end', line }
+  return [{ process: 'observer', type: 'ok', f: 'log', node: name, value }]
 }
 
 /** A command may succeed and hit nothing; a run in which nobody died must not pass for one with deaths. */

@@ -37,6 +37,8 @@ let nodes: AttachFile['nodes'] = []
 let token: string | undefined
 /** Nodes that do not say that they are alive. */
 const down = new Set<string>()
+/** How often a node has ended and started by itself. */
+const crashes = new Map<string, number>()
 /** Commands after which a node answers nothing, and answers again. */
 const pause = `touch ${folder}/{node}.paused`
 const resume = `rm -f ${folder}/{node}.paused`
@@ -69,7 +71,7 @@ function adminOf(name: string): Server {
     if (request.url !== '/v1/status') return response.end('{}')
     if (token !== undefined && request.headers.authorization !== `Bearer ${token}`)
       return response.writeHead(401).end('{}')
-    const node = { index: 1, name, bootId: bootId(), version: '1.2.3' }
+    const node = { index: 1, name, bootId: bootId(name), version: '1.2.3' }
     return response.end(JSON.stringify({ node, members, groups: [leads] }))
   })
   // As a client port answers to a wrong API key.
@@ -95,8 +97,8 @@ afterAll(() => {
 })
 
 /** Each command that is written down has ended a process. */
-function bootId(): string {
-  return existsSync(done) ? readFileSync(done, 'utf8') : ''
+function bootId(name: string): string {
+  return (existsSync(done) ? readFileSync(done, 'utf8') : '') + '!'.repeat(crashes.get(name) ?? 0)
 }
 
 function told(): string[] {
@@ -389,4 +391,23 @@ test.for([
   writeFileSync(path, text)
   expect(() => readAttachFile(path)).toThrow(says)
   expect(() => readAttachFile(path)).toThrow(CouldNotRun)
+})
+
+test('a node that starts anew by itself is found, once; one that is killed or paused is not', async () => {
+  onTestFinished(() => crashes.clear())
+  const world = cluster({ pause, resume, kill: pause, restart: resume })
+  const crash = (name: string) => crashes.set(name, (crashes.get(name) ?? 0) + 1)
+  const found = async () =>
+    (await world.observe(false)).flatMap(({ f, node }) => (f === 'log' ? [node] : []))
+  await world.start()
+  crash('b')
+  expect([await found(), await found()]).toEqual([['b'], []])
+  await world.pause('a')
+  await world.kill('c')
+  for (const name of ['a', 'c']) crash(name)
+  await world.resume('a')
+  await world.restart('c')
+  expect(await found()).toEqual([])
+  crash('c')
+  expect(await found()).toEqual(['c'])
 })
