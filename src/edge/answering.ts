@@ -25,7 +25,7 @@ import type { Steps } from './long-answers.ts'
 import { inOrder, meList } from './me-list.ts'
 import { lightMembers, memberRows } from './member-rows.ts'
 import { findMessageAt } from './message-at.ts'
-import { searchTopic, searchTopics } from './message-search.ts'
+import { searchTopic, searchTopics, unreadableTopic } from './message-search.ts'
 import type { MessageSearch } from './message-search.ts'
 import { neededList, readable } from './phone-apps.ts'
 import type { Proxies } from './proxies.ts'
@@ -65,8 +65,6 @@ const maxLong = 16
 const maxTries = 20
 /** ms between two attempts. */
 const retryMs = 200
-/** What a search in all topics takes for one that cannot be read: that must not hide those behind it (P11). */
-const noMessages: ReadAnswer = { parts: [], page: null }
 /** In place of a list of reactions that had no room to wait. */
 const droppedReactions: MetaPart = { kind: 'meta', part: 'react', value: [] }
 
@@ -200,7 +198,7 @@ export class Answering {
       // The page before has been written by now.
       frames.isDeleted = proxies.get(topic)?.sessions.get(subscriber.sid)?.deletedFromNow()
       const place = { topic, partition: partitionOf(topic, partitions), asChan: false, subscriber }
-      return (await this.#read(place, { what: ['data'], data }, noMessages)) ?? undefined
+      return (await this.#read(place, { what: ['data'], data }, unreadableTopic)) ?? undefined
     })
     const topics = items.map(({ topic }) => topic)
     yield* searchTopics(search, uid, topics)
@@ -230,7 +228,7 @@ export class Answering {
 
   async *#list(answer: Answer, part: ListPart): Steps {
     const { reader, to, ts } = answer
-    const { cards, ask, debts } = this.#deps
+    const { cards, ask, debts, rows } = this.#deps
     const { uid } = reader.subscriber
     const payer = payerOf(reader.subscriber)
     // One question for its place in the list, and one for its row.
@@ -238,7 +236,7 @@ export class Answering {
     const frames = new ListFrames(to, ts)
     const offline = (topic: TopicName) => this.#deps.proxies.get(topic)?.shownOffline(uid)
     const list = (until: number) =>
-      meList(neededList(reader.subscriber, part), { uid, payer, cards, ask, offline }, until)
+      meList(neededList(reader.subscriber, part), { uid, payer, cards, ask, offline, rows }, until)
     const steps = this.#lists.inTurn(answer, part.topics.length, list)
     if (!(yield* this.#framed(answer, frames, steps))) return
     yield frames.count === 0 ? [ctrlMessage(to, 204, ts, { what: 'sub' })] : frames.rest()

@@ -1,6 +1,7 @@
 import { sometimes } from '../assert.ts'
 import type { Repeat } from '../chat/verbs.ts'
 import type { ErrorCode } from '../errors.ts'
+import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { limits, Shares } from '../limits.ts'
@@ -136,6 +137,10 @@ export class Calls {
   /** True if a call waits for a partition whose owner is unknown. */
   get lacksOwner(): boolean {
     return this.#lanes.some(({ owner, open }) => owner === 0 && open > 0)
+  }
+
+  get knowsAllOwners(): boolean {
+    return this.#lanes.every(({ owner }, partition) => owner !== 0 || partition === metaGroup)
   }
 
   termOf(partition: GroupId): Term {

@@ -46,8 +46,7 @@ export function weightOf(value: Json): number {
 }
 
 /**
- * Fetches the rows of members and of hits of searches. Lists of chats take turns instead (ListTurns).
- * Most rows are small, but each may take
+ * Fetches the rows of all lists that hold cards: members, chats, hits of searches. Most rows are small, but each may take
  * megabytes. So only so many are under way on a node, and who gets large ones gets them one by one, and pays in between (P10).
  */
 export class ListRows {
@@ -82,7 +81,10 @@ export class ListRows {
       const some = items.slice(at, at + rowsAtOnce)
       const rows: Json[] = []
       let count = await this.#together(payer, some, fetch, rows, isFirst ? until : undefined)
-      if (count === 0) count = await this.#alone(payer, some[0] as Item, fetch, rows)
+      if (count === 0) {
+        if (isFirst) yield [] // a list of chats gives up its turn, for this may take long
+        count = await this.#alone(payer, some[0] as Item, fetch, rows)
+      }
       at += count ?? 0
       yield count === undefined ? undefined : rows
     }

@@ -19,8 +19,8 @@ const lengths = [
 /** How often to look at the lists while some wait, ms. */
 const lookMs = 250
 /**
- * How often the list of a `{sub}` is begun in a crowd. After a restart the owners read each topic from the disk first, and
- * what they have read is there the next time. Above: the client gets an error.
+ * How often the list of a `{sub}` is begun while owners are slow. After a restart they read each topic from the disk first, and
+ * what they have read is there the next time. Above: the client gets an error, and stock apps do not ask again.
  */
 const maxBeginnings = 4
 /** A list is not begun with less time than this, ms. */
@@ -62,8 +62,6 @@ export class ListTurns {
   /** What frees the place of each list that has one. */
   readonly #places = new Map<EndTask, Claim>()
   readonly #waits = new Set<Wait>()
-  /** How many waits have ended so far. */
-  #waited = 0
   #isLooking = false
 
   constructor(deps: ListTurnsDeps) {
@@ -79,19 +77,15 @@ export class ListTurns {
     if (topics < 2) return yield* list(answer.until) // apps ask for one row after each change, and only once
     const queue = this.#queues[lengths.findIndex((it) => topics <= it.maxTopics)] as Queue
     for (let tries = 1; ; tries++) {
-      const waited = this.#waited
       const place = await (queue.isFull ? this.#wait(queue, answer) : this.#take(queue, answer))
       if (place === null) return yield undefined
       this.#places.set(place, { uid: answer.reader.subscriber.uid, queue })
       const now = this.#deps.clock.monotonic()
       const rows = list(answer.isAnswered ? now + limits.requestDeadlineMs : answer.until)
-      let isInCrowd = false
-      const first = await rows.next().finally(() => {
-        isInCrowd = this.#places.has(place) && (this.#waits.size > 0 || this.#waited > waited)
-        this.#free(place)
-      })
+      const first = await rows.next().finally(() => this.#free(place))
       if (first.done === true) return
-      const mayRepeat = answer.isAnswered && isInCrowd && tries < maxBeginnings
+      const mayRepeat =
+        answer.isAnswered && tries < maxBeginnings && this.#deps.calls.knowsAllOwners
       if (first.value === undefined && mayRepeat && !answer.reader.subscriber.hasEnded) continue
       yield first.value
       return yield* rows
@@ -117,7 +111,6 @@ export class ListTurns {
     return new Promise((resolve) => {
       const end = (place: EndTask | null): void => {
         this.#waits.delete(wait)
-        this.#waited++
         goOn?.()
         resolve(place)
       }

@@ -8,10 +8,9 @@ import { clientTopicName, kindOf, otherUser } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AskEntity, Cards } from './cards.ts'
+import type { ListRows } from './list-rows.ts'
 import { rowOfMember } from './lost-changes.ts'
 
-/** Rows that are asked for at the same time. Each may hold a picture. */
-const rowsAtOnce = 16
 /** Times that are asked for at the same time. */
 const timesAtOnce = 128
 
@@ -42,7 +41,7 @@ export interface MeListDeps {
  */
 export async function* meList(
   part: ListPart,
-  deps: MeListDeps,
+  deps: MeListDeps & { readonly rows: ListRows },
   until: number,
 ): AsyncGenerator<Json[] | undefined, void> {
   const { ims, hidden = false } = part
@@ -51,21 +50,11 @@ export async function* meList(
   // The list may not know yet that the user is back. So a topic that has left it is asked, too, if it is alone: as when it has told
   // an app something, and that fetches its row. Among others its row would stand at the time of the leaving, and upset the pages.
   const isAlone = part.topics.length === 1
-  let deadline: number | undefined = until
-  for (let at = 0; at < chosen.length;) {
-    const items = chosen.slice(at, at + rowsAtOnce)
-    const rows = await Promise.all(
-      items.map((item) =>
-        item.deleted === undefined || isAlone
-          ? rowsOf(item, { ims, hidden }, deps, deadline)
-          : Promise.resolve(rowsOfLeft(item, ims, deps.uid)),
-      ),
-    )
-    const isWhole = !rows.includes(undefined)
-    yield isWhole ? rows.flatMap((some) => some ?? []) : undefined
-    if (isWhole) at += rowsAtOnce
-    deadline = undefined
-  }
+  const fetch = (item: Item, deadline?: number) =>
+    item.deleted === undefined || isAlone
+      ? rowsOf(item, { ims, hidden }, deps, deadline)
+      : Promise.resolve(rowsOfLeft(item, ims, deps.uid))
+  yield* deps.rows.inSteps(deps.payer, chosen, fetch, until)
 }
 
 /** The topics to be listed, in order. Undefined if an owner did not answer in time. */

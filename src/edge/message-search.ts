@@ -78,6 +78,9 @@ export async function* searchTopic(
   while (hasMore()) yield read({ ...asked, before: next, limit: part.limit - found.length })
 }
 
+/** What a search in all topics takes for one that cannot be read: that must not hide those behind it (P11). */
+export const unreadableTopic: ReadAnswer = { parts: [], page: null }
+
 /**
  * The latest messages with some words in each of these topics, and then a ctrl with their numbers by topic. It ends at a
  * topic whose owner does not answer, and says that there may be more. It holds no page between two steps either.
@@ -97,8 +100,10 @@ export async function* searchTopics(
 
   const step = async (topic: TopicName, numbers: number[]): Promise<ServerMessage[]> => {
     const query = { ...asked, before: before ?? 0, limit: limit - numbers.length }
-    const next = partOf(await more(query, topic))
+    const answer = await more(query, topic)
+    const next = partOf(answer)
     before = 0
+    if (answer === unreadableTopic) isAll = false
     // Nothing is there, the user may not read it, or nobody can. Whoever is in debt waits here, too.
     if (next === null) return []
     if (next?.page === undefined || !isUnderstood(next.part, asked)) {

@@ -68,18 +68,43 @@ test('of a crowd that asks for its lists, each gets it in time or is refused at 
   expect(owner.questions).toBe(served * 8 * 2)
 })
 
-test('the lists of a crowd outlast owners that are slow for longer than a request may take', async () => {
-  const { world, crowd } = await crowdOf(maxLists + 1, 2)
+// The crowd that slows them may be at other nodes.
+test.for([1, maxLists + 1])(
+  '%i lists outlast owners that are slow for longer than a request may take',
+  async (lists) => {
+    const { world, crowd } = await crowdOf(lists, 2)
+    const post = world.post.bind(world)
+    const until = world.time.now() + 6_000
+    world.post = (from, to, m) => {
+      if (m[0] !== topicKinds.entityRequest || m[3].kind !== 'row-times') return post(from, to, m)
+      world.time.after(Math.max(0, until - world.time.now()), () => post(from, to, m))
+      return true
+    }
+    for (const client of crowd) client.send(me, subMe)
+    await world.settle(7_000)
+    expect(crowd.filter((client) => rowsOf(client) !== 2).length).toBe(0)
+  },
+)
+
+test('the list of a `{sub}` fails in time if an owner is lost, and at last if one never answers', async () => {
+  const { world, crowd } = await crowdOf(2, 8)
+  const [patient, other] = crowd as [Client, Client]
+  const codesOf = ({ got }: Client) => got.flatMap(({ ctrl }) => ctrl?.code ?? [])
   const post = world.post.bind(world)
-  const until = world.time.now() + 6_000
-  world.post = (from, to, m) => {
-    if (m[0] !== topicKinds.entityRequest || m[3].kind !== 'row-times') return post(from, to, m)
-    world.time.after(Math.max(0, until - world.time.now()), () => post(from, to, m))
-    return true
-  }
-  for (const client of crowd) client.send(me, subMe)
-  await world.settle(7_000)
-  expect(crowd.filter((client) => rowsOf(client) !== 2).length).toBe(0)
+  delay(world, (kind) => (kind === 'row-times' ? 600_000 : 0))
+  patient.send(me, subMe)
+  await world.settle(4 * limits.requestDeadlineMs + 500)
+  expect(codesOf(patient)).toEqual([200, 503])
+  world.post = post
+  world.groups
+    .slice(1)
+    .find((it) => world.groupOf(anna) !== it)!
+    .elect(3)
+  await world.settle()
+  world.kill(3)
+  other.send(me, subMe)
+  await world.settle(limits.requestDeadlineMs + 500)
+  expect(codesOf(other)).toEqual([200, 503])
 })
 
 test('who has gone while the list waited causes no questions', async () => {

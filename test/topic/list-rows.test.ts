@@ -13,7 +13,9 @@ import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 const large = 'x'.repeat(100_000)
-const kinds = ['members', 'hits'] as const
+const kinds = ['members', 'chats', 'hits'] as const
+/** Lists of chats wait for their turn before their rows do. */
+const unqueued = ['members', 'hits'] as const
 /** Users whose first 16 rows are more than twice as many as may be under way. */
 const crowd = maxRowsUnderWay / 8 + 8
 type Row = { readonly [key: string]: Json }
@@ -45,7 +47,7 @@ function bench(room = Infinity) {
   const searches = new Searches(deps as never)
 
   /** Returns what the user gets. */
-  const list = (kind: (typeof kinds)[number] | 'chats', uid: string, first: Row = {}) => {
+  const list = (kind: (typeof kinds)[number], uid: string, first: Row = {}) => {
     const got: { readonly more?: true; readonly sub: Row[] }[] = []
     const deliver = ({ json }: ServerMessage) => {
       const { meta } = JSON.parse(json)
@@ -91,7 +93,7 @@ function names(prefix: string, of: string): string[] {
   return Array.from({ length: 20 }, (_, n) => `${prefix}${of}${n + 10}`)
 }
 
-test.each(kinds)(
+test.each(unqueued)(
   'P10: only so many rows of %s are under way, and users take turns',
   async (kind) => {
     const { list, answerAll } = bench()
@@ -165,7 +167,7 @@ test.each([
   expect([got.map(({ sub }) => sub.length), memory.bytes]).toEqual([[hits], 0])
 })
 
-test.each(kinds)('P10: a row of %s that has waited gets a whole deadline', async (kind) => {
+test.each(unqueued)('P10: a row of %s that has waited gets a whole deadline', async (kind) => {
   const { list, answerAll, open } = bench()
   for (let n = 0; n < crowd; n++) list(kind, `user${n}`)
   await answerAll('small')

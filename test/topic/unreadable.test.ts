@@ -169,5 +169,5 @@ test('a search of messages in all topics goes on behind one with an unreadable m
   await store.write([{ key, value: Uint8Array.of(1) }])
   const query = { what: ['data'], data: { search: 'needle' } } as const
   const { params } = await a.ask(meTopic(anna), { kind: 'get', query })
-  expect(params).toEqual({ what: 'data', count: 1, found: { [good]: [1] } })
+  expect(params).toEqual({ what: 'data', count: 1, found: { [good]: [1] }, more: true })
 })
