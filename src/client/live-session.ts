@@ -64,7 +64,7 @@ export class LiveSession {
   /** Tried in this order. */
   #secrets: readonly Secret[] = []
   #waiting: { readonly id: string; readonly text: string }[] = []
-  /** Of the latest `{ctrl}`. */
+  /** Of the latest `{ctrl}`, also of one on the connection that renews the token. */
   #ts = ''
   #cancelRetry: Cancel = () => {}
   readonly #whenReady = new Set<(outcome: CallOutcome) => void>()
@@ -169,6 +169,7 @@ export class LiveSession {
     const others = basic === null ? this.#secrets : [basic]
     for (const secret of others) if (secret.scheme === 'basic') kept.push(secret)
     this.#secrets = kept
+    if (this.#state === 'closed') return // since the answer came; a timer would keep the program alive
     this.#renewal.keep(token, Date.parse(this.#ts), Date.parse(`${expires}`))
   }
 
@@ -176,7 +177,9 @@ export class LiveSession {
     const other = new LiveSession(this.#options, this.#deps, {})
     const body = secretFields({ scheme: 'token', token })
     other.request('login', body, { timeoutMs: renewalMs }, ({ outcome }) => {
-      if (other.state !== 'closed') done(outcome)
+      if (other.state === 'closed') return
+      this.#ts = other.#ts || this.#ts // this connection may have got no `{ctrl}` for days
+      done(outcome)
     })
     void other.connect()
     return () => other.close()

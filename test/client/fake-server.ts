@@ -21,6 +21,8 @@ export class FakeCluster {
   readonly tokens = new Map<string, string>()
   /** The end of the tokens that logins give, ms since 1970. */
   tokensExpire = 0
+  /** How far the clock of the cluster is ahead, ms. */
+  aheadMs = 0
   readonly topics = new Map<string, { messages: StoredMessage[]; public: unknown }>()
   readonly keys = new Map<string, number>()
   readonly nodes: FakeNode[] = []
@@ -211,7 +213,8 @@ export class FakeSession {
   }
 
   ctrl(id: string | undefined, code: number, text: string, more: object = {}): void {
-    this.send({ ctrl: { id, code, text, ts: new Date().toISOString(), ...more } })
+    const ts = new Date(Date.now() + this.node.cluster.aheadMs).toISOString()
+    this.send({ ctrl: { id, code, text, ts, ...more } })
   }
 
   #receive(object: Body): void {

@@ -6,7 +6,7 @@ import { FakeCluster } from './fake-server.ts'
 
 const dayMs = 86_400_000
 
-/** A client whose timers of an hour and more wait for the test. The clock of its device is wrong. */
+/** A client whose timers of an hour and more wait for the test. The clock of its device is wrong. It closes at a `{ctrl}` without id. */
 function clientOf(address: string, apiKey: string) {
   const planned = new Set<{ readonly ms: number; readonly task: () => void }>()
   const { timers, clock } = realClientDeps
@@ -26,8 +26,9 @@ function clientOf(address: string, apiKey: string) {
     ready: () => heard.push('ready'),
     lost: () => heard.push('lost'),
     loggedOut: () => heard.push('logged out'),
+    ctrl: () => client.close(),
   }
-  const client = new FlotillaClient({ addresses: [address], apiKey, deps, events })
+  const client: FlotillaClient = new FlotillaClient({ addresses: [address], apiKey, deps, events })
   onTestFinished(() => client.close())
   return {
     client,
@@ -71,6 +72,16 @@ test('a connection that outlasts its token loses no user, and is not disturbed',
   expect([heard, client.user]).toEqual([['ready', 'lost', 'ready'], 'usrAnn'])
 })
 
+test('each renewal counts from its own time, also if the first connection has been silent', async () => {
+  const { cluster, daysPlanned, renew } = await loggedIn()
+  for (let round = 0; round < 3; round++) {
+    cluster.aheadMs += 7 * dayMs
+    cluster.tokensExpire += 7 * dayMs
+    await renew()
+    expect(daysPlanned()).toEqual([7])
+  }
+})
+
 test('a limited token is asked for once', async () => {
   const { daysPlanned, renew } = await loggedIn()
   await renew()
@@ -112,6 +123,21 @@ test('`close` ends a renewal that is under way', async () => {
   client.close()
   await vi.waitUntil(() => node.sessions.size === 0, 20_000)
   expect(daysPlanned()).toEqual([])
+})
+
+test('a client that is closed just behind the answer to its login plans nothing', async () => {
+  const { client, cluster, node, daysPlanned } = await loggedIn()
+  cluster.tokensExpire += dayMs
+  const [session] = node.sessions
+  const params = { user: 'usrAnn', token: 'next', expires: new Date(cluster.tokensExpire) }
+  const send = session!.send.bind(session)
+  // Both arrive in one piece, so the handler of the second runs before the caller of the first goes on.
+  session!.send = ({ ctrl }: { ctrl?: object }) => {
+    send({ ctrl: { ...ctrl, code: 200, params } })
+    send({ ctrl: { code: 205, text: 'evicted', ts: new Date() } })
+  }
+  expect((await client.loginToken('first')).kind).toBe('ok')
+  expect([client.isReady, daysPlanned()]).toEqual([false, []])
 })
 
 test("a node's token is renewed after 7 days, by the clock of the cluster", async () => {
