@@ -170,7 +170,7 @@ export class LiveSession {
     for (const secret of others) if (secret.scheme === 'basic') kept.push(secret)
     this.#secrets = kept
     if (this.#state === 'closed') return // since the answer came; a timer would keep the program alive
-    this.#renewal.keep(token, Date.parse(this.#ts), Date.parse(`${expires}`))
+    this.#renewal.keep(token, Date.parse(this.#ts), Date.parse(String(expires)))
   }
 
   #logInAside(token: string, done: (outcome: CallOutcome) => void): Cancel {

@@ -34,7 +34,7 @@ function clientOf(address: string, apiKey: string) {
     client,
     heard,
     daysPlanned: () => [...planned].map(({ ms }) => Math.round((ms / dayMs) * 100) / 100),
-    letThemPass() {
+    letThemPass: () => {
       const due = [...planned]
       planned.clear()
       for (const { task } of due) task()
