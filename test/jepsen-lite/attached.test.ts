@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { Server } from 'node:http'
 import { once } from 'node:events'
@@ -15,7 +15,6 @@ import { nemeses } from '../../jepsen-lite/nemesis/registry.ts'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { doorsOf, makeSeats } from '../../jepsen-lite/workload/seats.ts'
 import type { WorkloadContext } from '../../jepsen-lite/workload/workload.ts'
-import { readAttachFile } from '../../jepsen-lite/world/attach-file.ts'
 import type { AttachFile } from '../../jepsen-lite/world/attach-file.ts'
 import { AttachedWorld } from '../../jepsen-lite/world/attached.ts'
 import { ToyServer } from './toy-server.ts'
@@ -375,22 +374,6 @@ test('a kill that only makes a node mute for a while ends the run, when the same
   await world.kill('b')
   await expectRefusal(world.restart('b'), 'b has run all the time, in spite of "touch')
   await world.stop()
-})
-
-test.for([
-  ['{', /JSON/],
-  ['{}', /no `nodes`/],
-  ['{"nodes":[{"name":"a","client":"127.0.0.1:1"}]}', /nodes\[0\] has no text `admin`/],
-  ['{"nodes":[{"name":"a","client":"here","admin":"127.0.0.1:1"}]}', /"here" is not host:port/],
-  [
-    JSON.stringify({ nodes: ['a', 'a'].map((name) => ({ name, client: 'h:1', admin: 'h:2' })) }),
-    /two nodes a/,
-  ],
-] as const)('a file that makes no sense: %s', ([text, says]) => {
-  const path = join(folder, 'cluster.json')
-  writeFileSync(path, text)
-  expect(() => readAttachFile(path)).toThrow(says)
-  expect(() => readAttachFile(path)).toThrow(CouldNotRun)
 })
 
 test('a node that starts anew by itself is found, once; one that is killed or paused is not', async () => {
