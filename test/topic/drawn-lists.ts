@@ -253,6 +253,8 @@ class Lists implements Story {
     const isWhole = (await stays(ann)) !== null && (await stays(ben)) !== null
     const fresh = this.#keepers.map((keeper, at) => (keeper.hasEnded ? null : this.#keep(at)))
     await pass(this.#world, 100)
+    // A list takes more turns of promises than that has. No time passes in these.
+    for (let turns = 0; turns < 100; turns++) await Promise.resolve(this.#world.time.advance(0))
     const found = fresh.flatMap((it, at) =>
       it ? differences(this.#keepers[at]!, it, isWhole) : [],
     )
