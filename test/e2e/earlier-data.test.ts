@@ -51,6 +51,7 @@ const versions = [
   '0.3.33',
   '0.3.34',
   '0.3.35',
+  '0.3.36',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
