@@ -263,3 +263,17 @@ tests:
             exp_annotations:
               summary: n1 has given up events that a hook or push service never took
               cure: '`flotilla hooks` says which receiver fails, and why. A hook is told what it has missed; see docs/integrating.md.'
+  - interval: 1m
+    name: unused files stay for long on one node, and for a moment on another
+    input_series:
+      - { series: 'flotilla_files_sweeps_postponed_total{node="n1"}', values: 0+2x70 }
+      - { series: 'flotilla_files_sweeps_postponed_total{node="n2"}', values: 0 2+0x69 }
+    alert_rule_test:
+      - { eval_time: 25m, alertname: FlotillaUnusedFilesStay }
+      - eval_time: 70m
+        alertname: FlotillaUnusedFilesStay
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: n1 removes no unused files, because a partition does not answer it
+              cure: '`flotilla doctor` names the partition. Bring back its nodes, or the links to them. Until then such files count for the quotas.'

@@ -157,6 +157,13 @@ groups:
         annotations:
           summary: '{{ $labels.node }} has found damaged copies of files'
           cure: Check its disk. It replaces them by itself if other nodes have the good bytes; docs/operating/files.md has more.
+      - alert: FlotillaUnusedFilesStay
+        expr: increase(flotilla_files_sweeps_postponed_total[30m]) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} removes no unused files, because a partition does not answer it'
+          cure: '`flotilla doctor` names the partition. Bring back its nodes, or the links to them. Until then such files count for the quotas.'
       - alert: FlotillaHookFails
         expr: rate(flotilla_hooks_failed_total[5m]) > 0 and rate(flotilla_hooks_sent_total[5m]) == 0
         for: 10m

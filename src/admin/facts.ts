@@ -103,6 +103,8 @@ export interface NodeStatus {
   readonly restore?: UnfinishedRestore | null
   /** What keeps files of clients from being stored, and what helps; empty: nothing. Missing: an older version. */
   readonly fileProblem?: string
+  /** So many unused files of the partitions that it leads stay, because this partition did not answer. Null: none. Missing: an older version. */
+  readonly postponedSweep?: { readonly files: number; readonly partition: number } | null
   /** A damaged file of the store with which this node goes on, because no other can refill it. Missing: none is known. */
   readonly damage?: string | undefined
   /** Hooks and push, if they do not take the events of this node. Missing: an older version. */

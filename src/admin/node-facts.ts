@@ -85,7 +85,7 @@ export interface NodeFactsDeps {
   reports(): ReadonlyMap<NodeIndex, NodeReport>
   backups(): ScheduleFacts | null
   restore(): UnfinishedRestore | null
-  fileProblem(): string
+  files(): Pick<NodeStatus, 'fileProblem' | 'postponedSweep'>
   stalled(): readonly StalledReceiver[]
   peerCertificateEnds(): number | null
   peerCertificateFault(): string | undefined
@@ -256,7 +256,7 @@ export class NodeFactsReader implements NodeFacts {
       topics: this.#of.topics(),
       backups: this.#of.backups(),
       restore: this.#of.restore(),
-      fileProblem: this.#of.fileProblem(),
+      ...this.#of.files(),
       damage: this.#of.store.damage,
       stalled: this.#of.stalled(),
       peerCertificateEnds: this.#of.peerCertificateEnds(),

@@ -11,7 +11,7 @@ import type { SweepGuard } from './sweep-guard.ts'
 export interface FileRoundsDeps {
   readonly store: FileStore
   readonly checks: Pick<FileChecks, 'open' | 'due'>
-  readonly guard: Pick<SweepGuard, 'heardUntil'>
+  readonly guard: Pick<SweepGuard, 'heardUntil' | 'silent'>
   /** Partitions of which this node has rows or copies. */
   partitions(): Iterable<GroupId>
   /** True if some work could not be done at once. */
@@ -61,6 +61,14 @@ interface Visit {
   readonly files: number
   /** Time alone makes such a file due. */
   readonly hasUnused: boolean
+  /** Files that were due, and stayed because a partition was silent. */
+  readonly postponed: number
+}
+
+/** So many unused files stay, because this partition did not answer. Others may be silent, too. */
+export interface PostponedSweep {
+  readonly files: number
+  readonly partition: GroupId
 }
 
 /**
@@ -100,6 +108,15 @@ export class FileRounds {
   close(): void {
     this.#isClosed = true
     this.#cancel()
+  }
+
+  /** In the partitions that this node owns, as of their last visits. Null: nothing stays for that reason. */
+  get postponed(): PostponedSweep | null {
+    const partition = this.#deps.guard.silent
+    let files = 0
+    for (const [visited, { postponed }] of this.#lastVisits)
+      if (this.#deps.ownedInTerm(visited) !== undefined) files += postponed
+    return partition === undefined || files === 0 ? null : { files, partition }
   }
 
   async #tick(): Promise<void> {
@@ -201,17 +218,27 @@ export class FileRounds {
     }
     // A restore fills an empty partition and its outboxes without a new term.
     if (visit.files === takenDown.length) this.#owned.delete(partition)
+    const { swept, postponed } = await this.#sweep(due)
+    for (const file of swept) known.delete(file)
+    await store.tend(partition, known, isOwner, [...swept, ...takenDown])
+    this.#lastVisits.set(partition, { ...visit, postponed })
+    checked?.()
+    return visit.files > 0
+  }
+
+  /** A message in any partition may name a file. But an upload that was never committed has nothing that a message could use. */
+  async #sweep(
+    due: ReadonlyMap<FileId, Manifest>,
+  ): Promise<{ swept: FileId[]; postponed: number }> {
+    const { guard, graceMs } = this.#deps
+    const committed = [...due.values()].filter(({ file }) => file !== undefined).length
+    const heardUntil = committed > 0 ? await guard.heardUntil(this.#newsMs) : -Infinity
     const swept: FileId[] = []
-    const heardUntil = due.size > 0 ? await this.#deps.guard.heardUntil(this.#newsMs) : -Infinity
     for (const [file, manifest] of due) {
-      if (!isFileDue(manifest, heardUntil, graceMs)) continue
+      if (manifest.file !== undefined && !isFileDue(manifest, heardUntil, graceMs)) continue
       if ((await this.#deps.ask(file, { kind: 'file-sweep', graceMs })) === true) swept.push(file)
     }
     this.#swept.add(swept.length)
-    for (const file of swept) known.delete(file)
-    await store.tend(partition, known, isOwner, [...swept, ...takenDown])
-    this.#lastVisits.set(partition, visit)
-    checked?.()
-    return visit.files > 0
+    return { swept, postponed: guard.silent === undefined ? 0 : committed }
   }
 }

@@ -24,7 +24,7 @@ import { FileChecks } from './file-checks.ts'
 import type { FileChecksDeps } from './file-checks.ts'
 import { FileCommits } from './file-commits.ts'
 import { FileRounds } from './file-rounds.ts'
-import type { RoundPauses } from './file-rounds.ts'
+import type { PostponedSweep, RoundPauses } from './file-rounds.ts'
 import type { FileStore } from './file-store.ts'
 import { S3Store } from './s3-store.ts'
 import type { S3Settings } from './bucket.ts'
@@ -146,6 +146,11 @@ export class Files implements ClientFiles {
       this.#store.problem,
     ]
     return problems.filter(Boolean).join('; ')
+  }
+
+  /** For operators. */
+  get status(): { readonly fileProblem: string; readonly postponedSweep: PostponedSweep | null } {
+    return { fileProblem: this.problem, postponedSweep: this.#rounds.postponed }
   }
 
   start(): void {

@@ -25,7 +25,7 @@ export class SweepGuard {
   /** Answers of all, after which outboxes get their time. `at`: monotonic ms. Null: none yet, or one was silent since. */
   #answers: { readonly now: number; readonly at: number } | null = null
   #heardUntil = -Infinity
-  #isSilent = false
+  #silent: GroupId | undefined
   /** The last answers count until then, monotonic ms. */
   #knownUntil = -Infinity
 
@@ -35,6 +35,11 @@ export class SweepGuard {
       'files_sweeps_postponed_total',
       'Times that unused files had to stay because a partition did not answer',
     )
+  }
+
+  /** The first partition that did not answer when they were last asked. Undefined: all did. */
+  get silent(): GroupId | undefined {
+    return this.#silent
   }
 
   /**
@@ -52,7 +57,7 @@ export class SweepGuard {
       this.#heardUntil = this.#answers?.now ?? -Infinity
       this.#answers = { now: clock.now(), at }
     }
-    this.#isSilent = silent !== undefined
+    this.#silent = silent
     return this.#heardUntil
   }
 
@@ -68,7 +73,7 @@ export class SweepGuard {
 
   #postpone(partition: GroupId): void {
     this.#postponed.add()
-    if (!this.#isSilent)
+    if (this.#silent === undefined)
       this.#deps.logger.warn({ partition }, 'unused files stay until this partition answers')
     this.#answers = null
     this.#heardUntil = -Infinity

@@ -314,7 +314,7 @@ export class FlotillaNode implements RunningNode {
       reports: () => this.#cluster.placement.reports(),
       backups: () => this.#backups.scheduled(),
       restore: () => this.#backups.restorer.unfinished(),
-      fileProblem: () => this.#files.problem,
+      files: () => this.#files.status,
       stalled: () => this.people.deliveries.stalled(),
       drain: () => this.drain(),
     })

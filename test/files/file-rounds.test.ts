@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { FileChecks } from '../../src/files/file-checks.ts'
 import type { FileStore } from '../../src/files/file-store.ts'
 import { FileRounds } from '../../src/files/file-rounds.ts'
@@ -12,6 +12,7 @@ import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { VirtualTime } from '../group/virtual-time.ts'
 
 const file = fileIdFromBytes(Buffer.alloc(16))
+const stored = { size: 1, type: '', hash: '', at: 0 }
 
 type Rounds = Pick<FileRoundsDeps, 'store' | 'manifests'> & Partial<FileRoundsDeps>
 
@@ -23,7 +24,7 @@ function roundsOf(changes: Rounds): FileRounds {
   return new FileRounds({
     partitions: () => [1, 2, 3] as GroupId[],
     checks: { open: [], due: () => null },
-    guard: { heardUntil: async () => Infinity },
+    guard: { heardUntil: async () => Infinity, silent: undefined },
     isBehind: () => false,
     applied: () => undefined,
     ownedInTerm: () => 1,
@@ -250,7 +251,7 @@ test('while another partition is silent, a file stays: the news that it is named
     store: { tend: async () => undefined } as unknown as FileStore,
     guard: new SweepGuard({ partitions: 20, isAnswering, ...around }),
     async *manifests() {
-      yield [file, { uid: '', named: 0, shown: 0, since: -Infinity }]
+      yield [file, { file: stored, uid: '', named: 0, shown: 0, since: -Infinity }]
     },
     ask: async () => ++now.swept > 0,
     graceMs: 600_000,
@@ -267,4 +268,51 @@ test('while another partition is silent, a file stays: the news that it is named
   await time.advance(10_000)
   rounds.close()
   expect(now.swept).toBeGreaterThan(0)
+})
+
+/** Rounds over a partition with a file that nothing names and an upload that never ended, while partition 20 is silent. */
+async function besideSilence() {
+  const time = new VirtualTime()
+  const now = { silent: 20, term: 1 as number | undefined, named: 0 }
+  const upload = fileIdFromBytes(Buffer.alloc(16, 1))
+  const swept = new Set<string>()
+  const isAnswering = async (partition: GroupId) => partition !== now.silent
+  const around = { clock: time, logger: silentLogger, metrics: noMetrics }
+  const rounds = roundsOf({
+    store: { tend: async () => undefined } as unknown as FileStore,
+    guard: new SweepGuard({ partitions: 20, isAnswering, ...around }),
+    partitions: () => (now.term === undefined ? [] : [1]),
+    async *manifests() {
+      const old = { uid: '', shown: 0, since: -Infinity } as const
+      yield [file, { ...old, named: now.named, file: stored }]
+      yield [upload, { ...old, named: 0 }]
+    },
+    ownedInTerm: () => now.term,
+    ask: async (id) => swept.add(id).size > 0,
+    graceMs: 600_000,
+    pauses: { roundMs: 30_000, soonMs: 2_000, partitionMs: 0 },
+    clock: time,
+    timers: time,
+  })
+  rounds.start()
+  onTestFinished(() => rounds.close())
+  await time.advance(100_000)
+  return { time, now, upload, swept, rounds }
+}
+
+test('an upload that never ended goes although a partition is silent', async () => {
+  const { swept, upload } = await besideSilence()
+  expect([...swept]).toEqual([upload])
+})
+
+test.for([
+  { until: 'the partition answers', change: { silent: 0 } },
+  { until: 'they are named', change: { named: 1 } },
+  { until: 'their partition has moved away', change: { term: undefined } },
+])('the node tells of files that a silent partition keeps, until $until', async ({ change }) => {
+  const { time, now, rounds } = await besideSilence()
+  expect(rounds.postponed).toEqual({ files: 1, partition: 20 })
+  Object.assign(now, change)
+  await time.advance(31_000)
+  expect(rounds.postponed).toBeNull()
 })

@@ -120,6 +120,7 @@ function upkeep(found: readonly Found[], heard: readonly Facts[], now: number): 
       good: 'files of clients can be stored',
       cure: 'docs/operating/files.md',
     }),
+    ...unusedFiles(found),
     finding('your programs', 'care', found, ({ status }) => stalled(status, now), {
       good: 'hooks and push take what happens, if there are any',
       cure: 'start the program, or correct its URL: flotilla hooks has the details; events are kept for a while',
@@ -157,6 +158,17 @@ function unfinishedRestore(found: readonly Found[]): Finding {
     good: 'none of the whole cluster is unfinished; for topics: flotilla topic find --unfinished',
     cure: restoreCure(harmless(backup)),
   })
+}
+
+/** None while nothing stays: nodes of 0.3.36 and before do not tell. */
+function unusedFiles(found: readonly Found[]): Finding[] {
+  const staying = ({ status: { postponedSweep: it } }: Said): string =>
+    it ? `${it.files} stay, because partition ${it.partition} did not answer` : ''
+  const files = finding('unused files', 'care', found, staying, {
+    good: '',
+    cure: 'a message there may name them. They go when every partition answers again: flotilla ring',
+  })
+  return files.grade === 'good' ? [] : [files]
 }
 
 function copiesOf(witness: readonly Found[]): Finding {
