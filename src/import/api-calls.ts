@@ -56,6 +56,11 @@ export function isLocalRefusal(error: unknown): error is ApiRefused {
   return error instanceof ApiRefused && [403, 404, 422].includes(error.status)
 }
 
+/** True if the app key was revoked. Other nodes may take it for some seconds more, so what is left out for this could be passed over for ever. */
+export function isKeyRefused(error: unknown): boolean {
+  return error instanceof ApiRefused && error.status === 401
+}
+
 interface Problem {
   readonly status?: number
   readonly error?: string

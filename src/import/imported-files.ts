@@ -2,7 +2,7 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { imageSize } from 'image-size'
 import type { Json } from '../chat/command.ts'
-import { ApiRefused, ApiUnanswered } from './api-calls.ts'
+import { ApiRefused, ApiUnanswered, isKeyRefused } from './api-calls.ts'
 import type { ApiBody, ApiCalls } from './api-calls.ts'
 import { ArchiveUnusable, FileMissing } from './archive.ts'
 import type { OldFile } from './archive.ts'
@@ -61,6 +61,7 @@ export class ImportedFiles {
       else to.file('IM', { ...data, ...size })
       this.#deps.brought()
     } catch (error) {
+      if (isKeyRefused(error)) throw error
       // A source that breaks off looks like a silent node. The file is at fault only if it fails again after a node has answered.
       if (error instanceof ApiUnanswered && !isRepeated) {
         await this.#untilAnswer(by)

@@ -1,4 +1,4 @@
-import { ApiRefused, isLocalRefusal } from './api-calls.ts'
+import { ApiRefused, isKeyRefused, isLocalRefusal } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
 import type { Archive, Chat, Mentions, OldMessage } from './archive.ts'
 import type { ImportProgress, KnownMessage, KnownPerson, KnownRoot } from './import-progress.ts'
@@ -14,7 +14,7 @@ import { mayQuote } from './quotes.ts'
 import { RichTextWriter } from './rich-text.ts'
 import { fateOf, RolledBack } from './rolled-back.ts'
 import { someAtOnce } from '../limits.ts'
-import { storedBefore } from './stored-before.ts'
+import { storedBefore, storedUnnoted } from './stored-before.ts'
 import type { BroughtMessage } from './stored-before.ts'
 
 export interface ImportDeps {
@@ -267,22 +267,25 @@ export class Importer {
       return undefined
     }
     const ts = new Date(message.at).toISOString()
+    const sent = { chat: chat.id, topic, from: by.uid, at: message.at }
     const send = (written: RichTextWriter, attempt = ''): Promise<BroughtMessage> => {
       const { content, head } = written.done()
       const json = { from: by.uid, content, head: { ...head, ...reply }, attachments, ts }
       const key = this.#key(`${chat.id} ${message.id}${attempt}`)
-      const sent = { chat: chat.id, topic, from: by.uid, at: message.at }
       return this.#api
         .call<BroughtMessage>('POST', `/v1/topics/${topic}/messages`, { json, key })
         .catch((error: unknown) => storedBefore(this.#deps, sent, error))
     }
+    const sendPlain = async (error: unknown): Promise<BroughtMessage> => {
+      if (!(error instanceof ApiRefused) || error.status !== 413) throw error
+      const plain = await send(to.withoutFormats(), ' plain')
+      this.#leaveOutOf(chat, message, 'formats and links of large messages')
+      return plain
+    }
     try {
-      const stored = await send(to).catch(async (error: unknown) => {
-        if (!(error instanceof ApiRefused) || error.status !== 413) throw error
-        const plain = await send(to.withoutFormats(), ' plain')
-        this.#leaveOutOf(chat, message, 'formats and links of large messages')
-        return plain
-      })
+      // Messages of a chat go one by one, so only the first of this run can have been under way in the last.
+      const found = firstNew === Infinity ? await storedUnnoted(this.#deps, sent) : undefined
+      const stored = found ?? (await send(to).catch(sendPlain))
       this.#report.messages++
       if (message.hasReplies) {
         const { seq } = stored
@@ -290,7 +293,7 @@ export class Importer {
       }
       return stored
     } catch (error) {
-      if (!(error instanceof ApiRefused)) throw error
+      if (!(error instanceof ApiRefused) || isKeyRefused(error)) throw error
       this.#leaveOutOf(chat, message, `messages: ${error.message}`)
       return undefined
     }

@@ -1,6 +1,6 @@
 import { resolveTopic } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { ApiRefused } from './api-calls.ts'
+import { ApiRefused, isLocalRefusal } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
 import type { ImportProgress } from './import-progress.ts'
 
@@ -10,7 +10,12 @@ export interface BroughtMessage {
   readonly seq: number
 }
 
-/** A message that the cluster has refused. */
+interface StoredDeps {
+  readonly calls: Pick<ApiCalls, 'call'>
+  readonly progress: ImportProgress
+}
+
+/** A message that the progress does not know. */
 interface Sent {
   /** As the progress calls it. */
   readonly chat: string
@@ -21,26 +26,52 @@ interface Sent {
 }
 
 /**
- * Finds the message that was under way when a run ended. The cluster refuses its key if it is not quite the same now: a file
- * was uploaded anew, or a later export has another text. Throws `refusal` if that is not the reason, or the message is gone.
+ * Finds the message if it was under way when a run ended. Its idempotency key is not enough: the cluster forgets that after a day,
+ * and knows it only with the same app key. Undefined: it is not there, or nobody may look.
+ */
+export async function storedUnnoted(
+  deps: StoredDeps,
+  sent: Sent,
+): Promise<BroughtMessage | undefined> {
+  try {
+    const found = await firstUnnoted(deps, sent)
+    return found?.from === sent.from ? found : undefined
+  } catch (error) {
+    if (!isLocalRefusal(error)) throw error
+    return undefined // a chat of two begins with its first message
+  }
+}
+
+/**
+ * Finds a message whose key the cluster has refused, because it is not quite the same as when a run ended: a later export gives
+ * it another author, for example. Throws `refusal` if that is not the reason, or the message is gone.
  */
 export async function storedBefore(
-  deps: { readonly calls: Pick<ApiCalls, 'call'>; readonly progress: ImportProgress },
-  { chat, topic: said, from, at }: Sent,
+  deps: StoredDeps,
+  sent: Sent,
   refusal: unknown,
 ): Promise<BroughtMessage> {
   if (!(refusal instanceof ApiRefused) || refusal.error !== 'key-of-another-request') throw refusal
-  const { calls, progress } = deps
+  const found = await firstUnnoted(deps, sent)
+  if (found === undefined) throw refusal
+  return found
+}
+
+/** The first message of that millisecond, behind those that the progress knows. */
+async function firstUnnoted(
+  { calls, progress }: StoredDeps,
+  { chat, topic: said, from, at }: Sent,
+): Promise<(BroughtMessage & { readonly from: string }) | undefined> {
   const resolved = resolveTopic(said, from as UserId)
-  if (!('name' in resolved)) throw refusal
+  if (!('name' in resolved)) return undefined
   const ts = new Date(at).toISOString()
   const { upTo } = await progress.chat(chat)
   const start = upTo?.at === at ? `after=${await progress.lastSeq(chat)}` : `since=${ts}`
   // A guest of a group cannot read it, but its owner can.
   const reader = said.startsWith('grp') ? '' : `&as=${from}`
-  type Page = { readonly messages: readonly { readonly seq: number; readonly ts: string }[] }
+  type Listed = { readonly seq: number; readonly ts: string; readonly from: string }
   const path = `/v1/topics/${said}/messages?${start}&limit=1${reader}`
-  const [found] = (await calls.call<Page>('GET', path)).messages
-  if (found === undefined || Date.parse(found.ts) !== at) throw refusal
-  return { topic: resolved.name, seq: found.seq }
+  const [found] = (await calls.call<{ readonly messages: readonly Listed[] }>('GET', path)).messages
+  if (found === undefined || Date.parse(found.ts) !== at) return undefined
+  return { topic: resolved.name, seq: found.seq, from: found.from }
 }

@@ -324,7 +324,7 @@ async function keyFor(where: Whereabouts, progress: ImportProgress): Promise<Imp
     const apps = await askPeople(where, (admin) => admin.people<KnownApp[]>('GET', ['apps']))
     if (apps.some(({ id }) => id === known.id)) return known
     say(
-      'The cluster does not know the key of the interrupted run. What that had under way may come twice: one message in each of up to 32 chats, a new group, a new account. Look at those places afterwards.',
+      'The cluster does not know the key of the interrupted run. Its messages are recognised. But a group or an account that it was just making may come twice: the first group stays empty, and the second account has a number behind its login name.',
     )
   }
   const body = { note, scopes, as: '', perSecond: 100_000 }
