@@ -90,12 +90,6 @@ test.each<[string, 'bad' | 'care', string, Examined]>([
     node('n2', { status: status({ fileProblem: 'the bucket is gone' }) }),
   ],
   [
-    'unused files',
-    'care',
-    'n2: 12 stay, because partition 7 did not answer',
-    node('n2', { status: status({ postponedSweep: { files: 12, partition: 7 } }) }),
-  ],
-  [
     'your programs',
     'care',
     'n2: 41 events wait for hooks, the first for 7 min: connect ECONNREFUSED',

@@ -31,7 +31,11 @@ async function owner(manifest: Manifest | null, hasObject = manifest?.file !== u
   const settings = { endpoint: '', accessKeyId: '', secretAccessKey: '', line }
   const cluster = { clusterId: 'us', incarnations: () => ['us'], held: () => now.held }
   const store = new S3Store({ ...deps, ...cluster, settings, partitionOf: () => 1 })
-  const guard = { until: -Infinity, heardUntil: async (): Promise<number> => guard.until }
+  const guard = {
+    until: -Infinity,
+    silent: undefined,
+    heardUntil: async (): Promise<number> => guard.until,
+  }
   new FileRounds({
     ...deps,
     store,
