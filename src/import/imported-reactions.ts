@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { maxReactionLength, maxReactions } from '../chat/reactions.ts'
-import { ApiRefused } from './api-calls.ts'
+import { ApiRefused, isKeyRefused } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
 import type { OldMessage } from './archive.ts'
 import { emojiOf } from './emoji.ts'
@@ -60,7 +60,7 @@ export class ImportedReactions {
       brought(reactions.length - refused)
       if (refused > 0) leaveOut('reactions of people who are not in the chat', refused)
     } catch (error) {
-      if (!(error instanceof ApiRefused)) throw error
+      if (!(error instanceof ApiRefused) || isKeyRefused(error)) throw error
       leaveOut(`reactions: ${error.message}`, reactions.length)
       return before // the next run tries again
     }

@@ -73,11 +73,14 @@ test.for(endings)('with another key, each message is there once: %o', async (it)
   expect([...report.leftOut]).toEqual([])
 })
 
-test.for(['messages', 'files'])(
+test.for(['messages', 'files', 'reactions'])(
   'a key that is revoked ends the run at once, also if other nodes still take it: %s',
   async (what) => {
     const name = `early${what}`
-    const attached = { files: [{ id: 'F1', name: 'a.txt', mimetype: 'text/plain' }] }
+    const attached = {
+      files: [{ id: 'F1', name: 'a.txt', mimetype: 'text/plain' }],
+      reactions: [{ name: '+1', users: [name] }],
+    }
     const files = {
       'users.json': people(name),
       'channels.json': [{ id: name, name, members: [name] }],
@@ -99,5 +102,6 @@ test.for(['messages', 'files'])(
       { content: { ent: [{ tp: 'EX' }] } },
       { content: 'at 2' },
     ])
+    expect(report).toMatchObject({ reactions: 1 })
   },
 )
