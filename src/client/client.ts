@@ -33,8 +33,6 @@ export class FlotillaClient {
   readonly #events: ClientEvents
   readonly #collectors = new Set<Pick<Collector, 'take'> & Partial<Collector>>()
   readonly #deps: ClientDeps
-  /** The last time that a node has told, and when it came. */
-  #lastTime: { readonly ts: string; readonly at: number } | null = null
   #newTopics = 0
 
   constructor(options: ClientOptions) {
@@ -65,10 +63,7 @@ export class FlotillaClient {
 
   /** The time of the cluster, ms since 1970, because clocks of devices may be wrong. Null: no node has told it yet. */
   get clusterTime(): number | null {
-    return (
-      this.#lastTime &&
-      Date.parse(this.#lastTime.ts) + this.#deps.clock.monotonic() - this.#lastTime.at
-    )
+    return this.#session.clusterTime
   }
 
   /** `params` of the answer to `{hi}`: the server's version and limits. */
@@ -384,7 +379,6 @@ export class FlotillaClient {
 
   #receive(object: ServerObject): void {
     const { ctrl, data, meta, pres, info } = object
-    if (ctrl?.ts !== undefined) this.#lastTime = { ts: ctrl.ts, at: this.#deps.clock.monotonic() }
     if (data !== undefined) for (const collector of this.#collectors) collector.take(data)
     else for (const collector of this.#collectors) collector.forget?.(object)
     const isLoose = this.#isLoose((data ?? meta ?? pres ?? info)?.topic ?? '') // before a handler stops

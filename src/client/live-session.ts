@@ -64,8 +64,8 @@ export class LiveSession {
   /** Tried in this order. */
   #secrets: readonly Secret[] = []
   #waiting: { readonly id: string; readonly text: string }[] = []
-  /** Of the latest `{ctrl}`, also of one on the connection that renews the token. */
-  #ts = ''
+  /** The last time that a node has told, also on the connection that renews the token, and when it came. */
+  #lastTime: { readonly ts: string; readonly at: number } | null = null
   #cancelRetry: Cancel = () => {}
   readonly #whenReady = new Set<(outcome: CallOutcome) => void>()
   /** Of the last connection that ended or never began, for people. */
@@ -90,6 +90,12 @@ export class LiveSession {
 
   get state(): LiveSessionState {
     return this.#state
+  }
+
+  /** As in FlotillaClient. */
+  get clusterTime(): number | null {
+    const last = this.#lastTime
+    return last && Date.parse(last.ts) + this.#deps.clock.monotonic() - last.at
   }
 
   /** The number of requests without an answer. */
@@ -170,7 +176,7 @@ export class LiveSession {
     for (const secret of others) if (secret.scheme === 'basic') kept.push(secret)
     this.#secrets = kept
     if (this.#state === 'closed') return // since the answer came; a timer would keep the program alive
-    this.#renewal.keep(token, Date.parse(this.#ts), Date.parse(String(expires)))
+    this.#renewal.keep(token, this.clusterTime ?? Number.NaN, Date.parse(String(expires)))
   }
 
   #logInAside(token: string, done: (outcome: CallOutcome) => void): Cancel {
@@ -178,7 +184,7 @@ export class LiveSession {
     const body = secretFields({ scheme: 'token', token })
     other.request('login', body, { timeoutMs: renewalMs }, ({ outcome }) => {
       if (other.state === 'closed') return
-      this.#ts = other.#ts || this.#ts // this connection may have got no `{ctrl}` for days
+      this.#lastTime = other.#lastTime ?? this.#lastTime // this one may be days old
       done(outcome)
     })
     void other.connect()
@@ -316,7 +322,7 @@ export class LiveSession {
   #receive(object: ServerObject): void {
     const { ctrl, meta } = object
     if (ctrl !== undefined) {
-      this.#ts = ctrl.ts ?? ''
+      if (ctrl.ts) this.#lastTime = { ts: ctrl.ts, at: this.#deps.clock.monotonic() }
       this.#requests.ctrl(ctrl)
       if (isShutdown(ctrl)) this.#drain()
     }
