@@ -1,5 +1,6 @@
 import { Collector } from './collector.ts'
 import type { HistoryQuery } from './collector.ts'
+import { answersToGet, answersToSet, type ExpectedAnswers } from './expected-answers.ts'
 import { Feeds } from './feeds.ts'
 import { guarded } from './guarded.ts'
 import type { ClientEvents, ClientOptions, PublishOptions, SignUp } from './client-options.ts'
@@ -204,10 +205,9 @@ export class FlotillaClient {
     return (await this.request('del', { topic, what: 'scheduled' }, { extra })).outcome
   }
 
-  /** Sends `{get}` and waits for one answer for each word of `query.what`. */
+  /** Sends `{get}` and waits for one answer for each word of `query.what`. Fails with 400 if a word is unknown. */
   async get(topic: string, query: GetRequest): Promise<RequestAnswer> {
-    const answers = new Set(query.what.split(' ').filter((word) => word !== '')).size
-    return await this.request('get', { topic, ...query }, { answers })
+    return await this.#ask('get', { topic, ...query }, answersToGet(query.what))
   }
 
   /** Reads a page of history, oldest first: the newest `limit` messages, at most 100, of since to before - 1. */
@@ -300,8 +300,12 @@ export class FlotillaClient {
 
   /** Sends `{set}`. Each part is carried out by itself: if one fails, so does the call, but the others may be done. */
   async set(topic: string, parts: object): Promise<RequestAnswer> {
-    const answers = Object.values(parts).filter((part) => part !== undefined).length
-    return await this.request('set', { topic, ...parts }, { answers })
+    return await this.#ask('set', { topic, ...parts }, answersToSet(topic, parts))
+  }
+
+  async #ask(verb: RequestVerb, body: object, answers: ExpectedAnswers): Promise<RequestAnswer> {
+    if (typeof answers !== 'number') return { outcome: answers, metas: [] }
+    return await this.request(verb, body, { answers })
   }
 
   /** The server tells only other sessions of deleted messages. Subscriptions of this client get them as `meta`. */

@@ -2,10 +2,11 @@ import type { Cancel } from '../ports.ts'
 import { clientProtocol } from '../wire/versions.ts'
 import { Connection, keyRefused, nothingHeard } from './connection.ts'
 import { askForBest, type Discovery } from './discovery.ts'
+import { whyUnanswered } from './expected-answers.ts'
 import { LongestPause } from './long-pauses.ts'
 import { isFinal, notSent, outcomeOf, type CallOutcome } from './outcome.ts'
-import { secretFields } from './protocol.ts'
-import type { Ctrl, Secret, ServerObject, RequestVerb } from './protocol.ts'
+import { isShutdown, secretFields } from './protocol.ts'
+import type { GetRequest, Secret, ServerObject, RequestVerb } from './protocol.ts'
 import { Reconnect } from './reconnect.ts'
 import { ClientRequests, type AnswerDone } from './requests.ts'
 import type { LiveSessionOptions } from './session-options.ts'
@@ -129,14 +130,18 @@ export class LiveSession {
    * perhaps before this returns.
    */
   request(verb: RequestVerb, body: object, options: RequestOptions, done: AnswerDone): void {
+    const { answers, extra } = options
     const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs ?? 5_000
-    const id = this.#requests.open(timeoutMs, options.answers ?? 1, done)
+    const { what } = body as Partial<GetRequest>
+    const id = this.#requests.open(timeoutMs, answers ?? 1, done, what)
     // Now, so that the caller hears of what is no JSON, also if the request has to wait.
-    const text = JSON.stringify({ [verb]: { id, ...body }, extra: options.extra })
-    if (this.#state === 'ready') this.#transmit(id, text)
-    else if (this.#state === 'closed') this.#requests.refuse(id, 'closed')
+    const text = JSON.stringify({ [verb]: Object.assign({ id }, body, { id }), extra })
+    const refusal = whyUnanswered(verb, text)
+    if (refusal !== undefined) this.#requests.refuse(id, refusal)
+    else if (this.#state === 'ready') this.#transmit(id, text)
+    else if (this.#state === 'closed') this.#requests.refuse(id, notSent('closed'))
     else if (this.#hasRoom()) this.#waiting.push({ id, text })
-    else this.#requests.refuse(id, 'too many wait')
+    else this.#requests.refuse(id, notSent('too many wait'))
   }
 
   /** Requests whose time is over give up their places. */
@@ -359,11 +364,6 @@ export class LiveSession {
   #settleReady(outcome: CallOutcome): void {
     for (const settle of this.#whenReady) settle(outcome)
   }
-}
-
-function isShutdown(ctrl: Ctrl): boolean {
-  const { code, text, topic, id } = ctrl
-  return code === 205 && text !== 'evicted' && topic === undefined && id === undefined
 }
 
 const readyOutcome = outcomeOf({ code: 201, text: 'created' })

@@ -88,6 +88,11 @@ export function notSent(text: string): CallOutcome {
   return { kind: 'fail', code: 0, text, params: {} }
 }
 
+/** No node would take it, so it is not sent. `cure`: what to change. */
+export function malformed(cure: string): CallOutcome {
+  return outcomeOf({ code: 400, text: cure })
+}
+
 /** It was sent, and no answer will come any more. */
 export function noAnswer(text: 'timeout' | 'closed'): CallOutcome {
   return { kind: 'unknown', code: 0, text }

@@ -54,6 +54,7 @@ export interface Meta {
     readonly delseq?: readonly { readonly low: number; readonly hi?: number }[]
   }
   readonly aux?: unknown
+  readonly react?: readonly unknown[]
 }
 
 export interface Pres {
@@ -90,12 +91,26 @@ export interface GetRequest {
   readonly sub?: object
   readonly data?: object
   readonly del?: object
+  readonly react?: object
 }
 
-export type RequestVerb = 'hi' | 'acc' | 'login' | 'sub' | 'leave' | 'pub' | 'get' | 'set' | 'del'
+/** The verbs that a node answers. */
+export const requestVerbs = [
+  'hi',
+  'acc',
+  'login',
+  'sub',
+  'leave',
+  'pub',
+  'get',
+  'set',
+  'del',
+] as const
+export type RequestVerb = (typeof requestVerbs)[number]
 
-/** The parts of a `{meta}`. Each answers one word of a `{get}`. */
-export const metaParts = ['desc', 'sub', 'tags', 'cred', 'del', 'aux'] as const
+export function isShutdown({ code, text, topic, id }: Ctrl): boolean {
+  return code === 205 && text !== 'evicted' && topic === undefined && id === undefined
+}
 
 /** What the library saves to log in again after a reconnect. */
 export type Secret =

@@ -1,6 +1,7 @@
+import { getWords } from '../chat/command.ts'
 import type { Cancel } from '../ports.ts'
 import { noAnswer, notSent, outcomeOf, type CallOutcome } from './outcome.ts'
-import { metaParts, type Ctrl, type Meta } from './protocol.ts'
+import type { Ctrl, Meta } from './protocol.ts'
 import type { ClientDeps } from './client-deps.ts'
 
 /** How a request ended, with every `{meta}` that came for it. */
@@ -16,6 +17,8 @@ interface Pending {
   dueAt: number
   /** Answers that are still to come. A `{get}` of three words gets three. */
   left: number
+  /** Of a `{get}`. Other parts answer nothing: a page may be followed by what was trimmed (protocol.md 5.6). */
+  readonly what: string | undefined
   readonly metas: Meta[]
   readonly done: AnswerDone
   isSent: boolean
@@ -39,10 +42,10 @@ export class ClientRequests {
   }
 
   /** Registers a request that is due in `timeoutMs` and gets `answers` answers. Returns its id. */
-  open(timeoutMs: number, answers: number, done: AnswerDone): string {
+  open(timeoutMs: number, answers: number, done: AnswerDone, what?: string): string {
     const id = String(this.#nextId++)
     const dueAt = this.#deps.clock.monotonic() + timeoutMs
-    this.#pending.set(id, { id, dueAt, left: answers, metas: [], done, isSent: false })
+    this.#pending.set(id, { id, dueAt, left: answers, what, metas: [], done, isSent: false })
     this.#cancelSweep ??= this.#deps.timers.after(sweepMs, this.#sweep)
     return id
   }
@@ -77,15 +80,16 @@ export class ClientRequests {
     if (pending === undefined) return
     pending.metas.push(meta)
     if (meta.more === true) return // the list goes on in the next one
-    for (const part of metaParts) if (meta[part] !== undefined) pending.left--
+    for (const word of getWords)
+      if (word in meta && (pending.what?.includes(word) ?? true)) pending.left--
     if (pending.left > 0) return
     this.#end(pending, outcomeOf({ code: 200, text: 'ok', topic: meta.topic }))
   }
 
   /** Ends a request that could not be sent. */
-  refuse(id: string, why: string): void {
+  refuse(id: string, why: CallOutcome): void {
     const pending = this.#pending.get(id)
-    if (pending !== undefined) this.#end(pending, notSent(why))
+    if (pending !== undefined) this.#end(pending, why)
   }
 
   /** The connection is gone. Requests that were sent end as unknown; the others go on waiting. */

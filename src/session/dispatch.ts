@@ -13,6 +13,7 @@ import type {
   JsonObject,
 } from '../wire/client-codec.ts'
 import { readPlainPublish } from '../wire/plain-publish.ts'
+import type { RequestIdentity } from '../wire/request-id.ts'
 import { askerOf } from './addressing.ts'
 import { cures, misshapen } from './cures.ts'
 import { isRefusal, malformed, refusal } from './refusal.ts'
@@ -116,19 +117,26 @@ type Message = Extract<DecodedObject, { ok: true }>
 function decoded(session: Session, payload: Buffer, codec: ClientCodec): Message | null {
   const result = decodeClient(codec, payload, bounds(session.deps.options.maxMessageBytes))
   if (result.ok) return result
-  const { id, fault } = result
+  const { fault } = result
   if (fault === 'too-large') {
     // A request of another protocol may have grown on its way here, and its translator waits for an answer with its id.
-    const request = codecs[codec].requestId()
-    request.take(payload)
-    session.heardTooLarge(request.found)
+    session.heardTooLarge(identityOf(payload, codec))
     return null
   }
+  const isAboveBound = fault === 'too-deep' || fault === 'too-many-keys'
+  const { id } = isAboveBound ? identityOf(payload, codec) : result
   countFault(session, fault)
   const isArray = fault === 'not-an-object' && id !== undefined
   session.refuse(id, undefined, isArray ? cures.asArray : malformed(faultCures[fault](codec)))
   session.fault()
   return null
+}
+
+/** Of a request that is not decoded. Its client waits for an answer with that id. */
+function identityOf(payload: Buffer, codec: ClientCodec): RequestIdentity {
+  const request = codecs[codec].requestId()
+  request.take(payload)
+  return request.found
 }
 
 /** `size`: of the whole message as JSON, bytes. */

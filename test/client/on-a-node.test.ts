@@ -277,3 +277,34 @@ describe('a reader of a channel', () => {
     expect(await next).toMatchObject({ kind: 'fail', code: 403 })
   })
 })
+
+describe('no request waits for an answer that will not come', () => {
+  const desc = { private: 'mine' }
+  const done = { kind: 'ok' }
+  const refused = (text: string) => ({ code: 400, text: expect.stringContaining(text) })
+  const nested = JSON.parse(`${'['.repeat(40)}${']'.repeat(40)}`)
+  const send = async (client: FlotillaClient, content: unknown) => ({
+    outcome: await client.publish('slf', content),
+  })
+
+  test.for<[string, (client: FlotillaClient) => Promise<{ outcome: CallOutcome }>, object]>([
+    ['an unknown word', (it) => it.get('slf', { what: 'desc members' }), refused('desc, sub')],
+    ['`scheduled` and more', (it) => it.get('slf', { what: 'desc scheduled' }), refused('aux')],
+    ['`scheduled` alone', (it) => it.get('slf', { what: 'scheduled' }), done],
+    ['reactions', (it) => it.get('slf', { what: 'react' }), done],
+    ['an unknown part', (it) => it.set('slf', { desc, public: {} }), refused('desc, sub')],
+    ['a part that is null', (it) => it.set('slf', { desc, aux: null }), done],
+    ['a part that `fnd` lacks', (it) => it.set('fnd', { desc, tags: [] }), refused('only desc')],
+    ['an id of its own', (it) => it.request('leave', { id: 'mine', topic: 'slf' }), done],
+    ['a note', (it) => it.request('note' as never, { topic: 'slf' }), refused('pub, get')],
+    ['too many levels', (it) => send(it, nested), refused('malformed')],
+    ['too many values', (it) => send(it, Array(9_000).fill(0)), refused('malformed')],
+    ['more than a node reads', (it) => send(it, 'x'.repeat(17 * 2 ** 20)), { code: 413 }],
+  ])('%s', async ([, ask, expected]) => {
+    const { client } = await person()
+    await client.subscribe('slf')
+    await client.publish('slf', 'a')
+    await client.set('slf', { react: { seq: 1, val: '👍' } })
+    expect((await ask(client)).outcome).toMatchObject(expected)
+  })
+})
