@@ -1,5 +1,6 @@
 import { P, modeText, selfTopicMode } from './access-mode.ts'
 import { descColumns, ownColumns, putColumns, shownColumns } from './columns.ts'
+import { getWords } from './command.ts'
 import type { GetQuery, GetWord, Json } from './command.ts'
 import { acs, malformedReply, nothing, replies } from './replies.ts'
 import { atMost } from './seq-ranges.ts'
@@ -7,15 +8,14 @@ import type { MeTurn } from './user-set.ts'
 
 type Fields = { [key: string]: Json }
 
-const getOrder: readonly GetWord[] = ['desc', 'sub', 'data', 'del', 'tags', 'cred', 'aux']
-const subOrder: readonly GetWord[] = ['desc', 'sub', 'tags', 'cred', 'aux', 'data', 'del']
+const subOrder: readonly GetWord[] = ['desc', 'sub', 'tags', 'cred', 'aux', 'data', 'del', 'react']
 
 /** `{get me}` (protocol.md 5.6). */
 export function getMe(t: MeTurn, query: GetQuery): void {
   const { actor, d } = t
   const fault = faultOf(query)
   if (fault !== null) return void d.parts.push(malformedReply(fault))
-  if (actor.attached) return answer(t, query, getOrder)
+  if (actor.attached) return answer(t, query, getWords)
   if (query.what.includes('desc')) asOthersSee(t)
   if (query.what.includes('sub')) ownRow(t)
   if (query.what.some((word) => word !== 'desc' && word !== 'sub')) d.parts.push(replies.denied)
@@ -118,6 +118,6 @@ function list({ account, record, d }: MeTurn, query: GetQuery, word: GetWord = '
 
 /** What to change, for people. Null: nothing. */
 function faultOf({ what, sub }: GetQuery): string | null {
-  if (what.length === 0) return `say in what: ${getOrder.join(', ')}`
+  if (what.length === 0) return `say in what: ${getWords.join(', ')}`
   return sub?.user === undefined ? null : 'sub.user goes with groups only'
 }

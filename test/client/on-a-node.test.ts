@@ -292,6 +292,7 @@ describe('no request waits for an answer that will not come', () => {
     ['`scheduled` and more', (it) => it.get('slf', { what: 'desc scheduled' }), refused('aux')],
     ['`scheduled` alone', (it) => it.get('slf', { what: 'scheduled' }), done],
     ['reactions', (it) => it.get('slf', { what: 'react' }), done],
+    ['reactions on `me`', (it) => it.get('me', { what: 'desc react' }), { code: 405 }],
     ['an unknown part', (it) => it.set('slf', { desc, public: {} }), refused('desc, sub')],
     ['a part that is null', (it) => it.set('slf', { desc, aux: null }), done],
     ['a part that `fnd` lacks', (it) => it.set('fnd', { desc, tags: [] }), refused('only desc')],
@@ -302,7 +303,7 @@ describe('no request waits for an answer that will not come', () => {
     ['more than a node reads', (it) => send(it, 'x'.repeat(17 * 2 ** 20)), { code: 413 }],
   ])('%s', async ([, ask, expected]) => {
     const { client } = await person()
-    await client.subscribe('slf')
+    for (const topic of ['me', 'slf']) await client.subscribe(topic)
     await client.publish('slf', 'a')
     await client.set('slf', { react: { seq: 1, val: '👍' } })
     expect((await ask(client)).outcome).toMatchObject(expected)
