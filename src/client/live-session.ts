@@ -84,6 +84,7 @@ export class LiveSession {
     this.#reconnect = new Reconnect(addresses, backoff, deps.random)
     this.#renewal = new TokenRenewal(
       deps.timers,
+      () => this.clusterTime ?? Number.NaN,
       (token, done) => this.#logInAside(token, done),
       (outcome) => this.keepLogin(outcome, null),
     )
@@ -181,7 +182,7 @@ export class LiveSession {
     for (const secret of others) if (secret.scheme === 'basic') kept.push(secret)
     this.#secrets = kept
     if (this.#state === 'closed') return // since the answer came; a timer would keep the program alive
-    this.#renewal.keep(token, this.clusterTime ?? Number.NaN, Date.parse(String(expires)))
+    this.#renewal.keep(token, Date.parse(String(expires)))
   }
 
   #logInAside(token: string, done: (outcome: CallOutcome) => void): Cancel {

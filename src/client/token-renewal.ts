@@ -5,7 +5,7 @@ import { isFinal, type CallOutcome } from './outcome.ts'
 export type LogInAside = (token: string, done: (outcome: CallOutcome) => void) => Cancel
 
 /** A token that has less time left is not renewed, ms. */
-const minLeftMs = 10_000
+const minLeftMs = 4_000
 /** Tokens keep their end in whole seconds. So ends that differ by less are the same, ms. */
 const sameEndMs = 1_000
 
@@ -16,26 +16,34 @@ const sameEndMs = 1_000
  */
 export class TokenRenewal {
   readonly #timers: Timers
+  /** By the clock of the cluster, ms since 1970. */
+  readonly #now: () => number
   readonly #logIn: LogInAside
   readonly #renewed: (outcome: CallOutcome) => void
   #token = ''
   #expires = Number.NaN
   #cancel: Cancel = () => {}
 
-  constructor(timers: Timers, logIn: LogInAside, renewed: (outcome: CallOutcome) => void) {
+  constructor(
+    timers: Timers,
+    now: () => number,
+    logIn: LogInAside,
+    renewed: (outcome: CallOutcome) => void,
+  ) {
     this.#timers = timers
+    this.#now = now
     this.#logIn = logIn
     this.#renewed = renewed
   }
 
-  /** The session keeps this token from now on. `now`, `expires`: by the clock of the cluster, ms since 1970. */
-  keep(token: string, now: number, expires: number): void {
+  /** The session keeps this token from now on. `expires`: by the clock of the cluster, ms since 1970. */
+  keep(token: string, expires: number): void {
     this.#token = token
     // No login moves the end of a limited token.
     if (Math.abs(expires - this.#expires) < sameEndMs) return
     this.stop()
     this.#expires = expires
-    this.#plan(expires - now)
+    this.#plan(expires - this.#now())
   }
 
   stop(): void {
@@ -49,7 +57,8 @@ export class TokenRenewal {
       const close = this.#logIn(this.#token, (outcome) => {
         close()
         if (outcome.kind === 'ok') this.#renewed(outcome)
-        else if (!isFinal(outcome)) this.#plan(leftMs / 2)
+        // The attempt has taken time, and the timer of a frozen page comes late.
+        else if (!isFinal(outcome)) this.#plan(Math.min(leftMs / 2, this.#expires - this.#now()))
       })
       this.#cancel = close
     })

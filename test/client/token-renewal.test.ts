@@ -100,6 +100,14 @@ test.each([
   expect(client.user).toBe('usrAnn')
 })
 
+test('the time that a failed attempt has taken is no longer left', async () => {
+  const { cluster, node, daysPlanned, renew } = await loggedIn()
+  node.fault = (verb) => (verb === 'login' ? 503 : undefined)
+  cluster.aheadMs += 13 * dayMs
+  await renew()
+  await expect.poll(daysPlanned).toEqual([0.5])
+})
+
 test('a token that ends earlier than the one before is renewed earlier', async () => {
   const { cluster, node, daysPlanned } = await loggedIn()
   cluster.tokensExpire = Date.now() + dayMs
