@@ -9,7 +9,7 @@ export interface LiveSessionOptions {
    */
   readonly discover?: boolean | Discovery
   readonly apiKey?: string
-  /** Whom to trust at `wss://` addresses, in Node (`SecureContext` of node:tls). If missing: the authorities that it knows. */
+  /** Whom to trust at `wss://` addresses, in Node (`SecureContext` of node:tls). If missing, and for `discover`: the authorities that it knows. */
   readonly secureContext?: object
   /** The name that their certificates are for, if `addresses` have another one. Needs a `secureContext`. */
   readonly serverName?: string
