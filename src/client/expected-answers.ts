@@ -1,5 +1,5 @@
 import { getWords } from '../chat/command.ts'
-import { malformed, outcomeOf, type CallOutcome } from './outcome.ts'
+import { outcomeOf, unfit, type CallOutcome } from './outcome.ts'
 import { requestVerbs, type RequestVerb } from './protocol.ts'
 
 /** The parts of a `{set}` (protocol.md 5.7). */
@@ -23,8 +23,8 @@ export function answersToSet(topic: string, parts: object): ExpectedAnswers {
 }
 
 /** Why no answer would name this request, whose JSON is `text`. Undefined: one will. */
-export function whyUnanswered(verb: RequestVerb, text: string): CallOutcome | undefined {
-  if (!requestVerbs.includes(verb)) return malformed(`name one of ${requestVerbs.join(', ')}`)
+export function whyNotToSend(verb: RequestVerb, text: string): CallOutcome | undefined {
+  if (!requestVerbs.includes(verb)) return unfit(`name one of ${requestVerbs.join(', ')}`)
   const isHuge = 3 * text.length > maxRequestBytes && new Blob([text]).size > maxRequestBytes
   return isHuge ? outcomeOf({ code: 413, text: 'too large' }) : undefined
 }
@@ -33,5 +33,5 @@ export function whyUnanswered(verb: RequestVerb, text: string): CallOutcome | un
 function oneForEach(names: readonly string[], known: readonly string[]): ExpectedAnswers {
   const other = names.find((name) => !known.includes(name))
   if (other === undefined || names.length === 1) return names.length
-  return malformed(`leave out ${other}; name only ${known.join(', ')}`)
+  return unfit(`leave out ${other}; name only ${known.join(', ')}`)
 }

@@ -1,7 +1,7 @@
 import { deletedBy } from './deletions.ts'
 import { guarded } from './guarded.ts'
 import type { LiveSession } from './live-session.ts'
-import { isFinal, malformed, outcomeOf, type CallOutcome } from './outcome.ts'
+import { isFinal, outcomeOf, unfit, type CallOutcome } from './outcome.ts'
 import type { Ctrl, Data, Meta, ServerObject } from './protocol.ts'
 import type { Subscription, TopicHandlers } from './subscription.ts'
 import type { ClientDeps } from './client-deps.ts'
@@ -29,7 +29,7 @@ export class Feeds {
   /** Attaches for the first time. If the outcome is not ok, the subscription is over. */
   open(subscription: Subscription, done: (outcome: CallOutcome) => void): void {
     if (!Number.isSafeInteger(subscription.lastSeq))
-      return done(malformed('since must be a whole number'))
+      return done(unfit('since must be a whole number'))
     this.#add(subscription)
     subscription.wentOn = () => this.#fetch(subscription)
     this.#attach(subscription, (outcome) => {

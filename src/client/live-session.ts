@@ -2,7 +2,7 @@ import type { Cancel } from '../ports.ts'
 import { clientProtocol } from '../wire/versions.ts'
 import { Connection, keyRefused, nothingHeard } from './connection.ts'
 import { askForBest, type Discovery } from './discovery.ts'
-import { whyUnanswered } from './expected-answers.ts'
+import { whyNotToSend } from './expected-answers.ts'
 import { LongestPause } from './long-pauses.ts'
 import { isFinal, notSent, outcomeOf, type CallOutcome } from './outcome.ts'
 import { isShutdown, secretFields } from './protocol.ts'
@@ -137,7 +137,7 @@ export class LiveSession {
     const id = this.#requests.open(timeoutMs, answers ?? 1, done, what)
     // Now, so that the caller hears of what is no JSON, also if the request has to wait.
     const text = JSON.stringify({ [verb]: Object.assign({ id }, body, { id }), extra })
-    const refusal = whyUnanswered(verb, text)
+    const refusal = whyNotToSend(verb, text)
     if (refusal !== undefined) this.#requests.refuse(id, refusal)
     else if (this.#state === 'ready') this.#transmit(id, text)
     else if (this.#state === 'closed') this.#requests.refuse(id, notSent('closed'))

@@ -89,7 +89,7 @@ export function notSent(text: string): CallOutcome {
 }
 
 /** No node would take it, so it is not sent. `cure`: what to change. */
-export function malformed(cure: string): CallOutcome {
+export function unfit(cure: string): CallOutcome {
   return outcomeOf({ code: 400, text: cure })
 }
 
