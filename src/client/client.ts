@@ -1,5 +1,6 @@
 import { Collector } from './collector.ts'
 import type { HistoryQuery } from './collector.ts'
+import { answersToGet, answersToSet, type ExpectedAnswers } from './expected-answers.ts'
 import { Feeds } from './feeds.ts'
 import { guarded } from './guarded.ts'
 import type { ClientEvents, ClientOptions, PublishOptions, SignUp } from './client-options.ts'
@@ -33,8 +34,6 @@ export class FlotillaClient {
   readonly #events: ClientEvents
   readonly #collectors = new Set<Pick<Collector, 'take'> & Partial<Collector>>()
   readonly #deps: ClientDeps
-  /** The last time that a node has told, and when it came. */
-  #lastTime: { readonly ts: string; readonly at: number } | null = null
   #newTopics = 0
 
   constructor(options: ClientOptions) {
@@ -65,10 +64,7 @@ export class FlotillaClient {
 
   /** The time of the cluster, ms since 1970, because clocks of devices may be wrong. Null: no node has told it yet. */
   get clusterTime(): number | null {
-    return (
-      this.#lastTime &&
-      Date.parse(this.#lastTime.ts) + this.#deps.clock.monotonic() - this.#lastTime.at
-    )
+    return this.#session.clusterTime
   }
 
   /** `params` of the answer to `{hi}`: the server's version and limits. */
@@ -209,10 +205,9 @@ export class FlotillaClient {
     return (await this.request('del', { topic, what: 'scheduled' }, { extra })).outcome
   }
 
-  /** Sends `{get}` and waits for one answer for each word of `query.what`. */
+  /** Sends `{get}` and waits for one answer for each word of `query.what`. Fails with 400 if a word is unknown. */
   async get(topic: string, query: GetRequest): Promise<RequestAnswer> {
-    const answers = new Set(query.what.split(' ').filter((word) => word !== '')).size
-    return await this.request('get', { topic, ...query }, { answers })
+    return await this.#ask('get', { topic, ...query }, answersToGet(query.what))
   }
 
   /** Reads a page of history, oldest first: the newest `limit` messages, at most 100, of since to before - 1. */
@@ -305,8 +300,12 @@ export class FlotillaClient {
 
   /** Sends `{set}`. Each part is carried out by itself: if one fails, so does the call, but the others may be done. */
   async set(topic: string, parts: object): Promise<RequestAnswer> {
-    const answers = Object.values(parts).filter((part) => part !== undefined).length
-    return await this.request('set', { topic, ...parts }, { answers })
+    return await this.#ask('set', { topic, ...parts }, answersToSet(topic, parts))
+  }
+
+  async #ask(verb: RequestVerb, body: object, answers: ExpectedAnswers): Promise<RequestAnswer> {
+    if (typeof answers !== 'number') return { outcome: answers, metas: [] }
+    return await this.request(verb, body, { answers })
   }
 
   /** The server tells only other sessions of deleted messages. Subscriptions of this client get them as `meta`. */
@@ -384,7 +383,6 @@ export class FlotillaClient {
 
   #receive(object: ServerObject): void {
     const { ctrl, data, meta, pres, info } = object
-    if (ctrl?.ts !== undefined) this.#lastTime = { ts: ctrl.ts, at: this.#deps.clock.monotonic() }
     if (data !== undefined) for (const collector of this.#collectors) collector.take(data)
     else for (const collector of this.#collectors) collector.forget?.(object)
     const isLoose = this.#isLoose((data ?? meta ?? pres ?? info)?.topic ?? '') // before a handler stops

@@ -2,10 +2,11 @@ import type { Cancel } from '../ports.ts'
 import { clientProtocol } from '../wire/versions.ts'
 import { Connection, keyRefused, nothingHeard } from './connection.ts'
 import { askForBest, type Discovery } from './discovery.ts'
+import { whyNotToSend } from './expected-answers.ts'
 import { LongestPause } from './long-pauses.ts'
 import { isFinal, notSent, outcomeOf, type CallOutcome } from './outcome.ts'
-import { secretFields } from './protocol.ts'
-import type { Ctrl, Secret, ServerObject, RequestVerb } from './protocol.ts'
+import { isShutdown, secretFields } from './protocol.ts'
+import type { GetRequest, Secret, ServerObject, RequestVerb } from './protocol.ts'
 import { Reconnect } from './reconnect.ts'
 import { ClientRequests, type AnswerDone } from './requests.ts'
 import type { LiveSessionOptions } from './session-options.ts'
@@ -64,8 +65,8 @@ export class LiveSession {
   /** Tried in this order. */
   #secrets: readonly Secret[] = []
   #waiting: { readonly id: string; readonly text: string }[] = []
-  /** Of the latest `{ctrl}`, also of one on the connection that renews the token. */
-  #ts = ''
+  /** The last time that a node has told, also on the connection that renews the token, and when it came. */
+  #lastTime: { readonly ts: string; readonly at: number } | null = null
   #cancelRetry: Cancel = () => {}
   readonly #whenReady = new Set<(outcome: CallOutcome) => void>()
   /** Of the last connection that ended or never began, for people. */
@@ -83,6 +84,7 @@ export class LiveSession {
     this.#reconnect = new Reconnect(addresses, backoff, deps.random)
     this.#renewal = new TokenRenewal(
       deps.timers,
+      () => this.clusterTime ?? Number.NaN,
       (token, done) => this.#logInAside(token, done),
       (outcome) => this.keepLogin(outcome, null),
     )
@@ -90,6 +92,12 @@ export class LiveSession {
 
   get state(): LiveSessionState {
     return this.#state
+  }
+
+  /** As in FlotillaClient. */
+  get clusterTime(): number | null {
+    const last = this.#lastTime
+    return last && Date.parse(last.ts) + this.#deps.clock.monotonic() - last.at
   }
 
   /** The number of requests without an answer. */
@@ -123,14 +131,18 @@ export class LiveSession {
    * perhaps before this returns.
    */
   request(verb: RequestVerb, body: object, options: RequestOptions, done: AnswerDone): void {
+    const { answers, extra } = options
     const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs ?? 5_000
-    const id = this.#requests.open(timeoutMs, options.answers ?? 1, done)
+    const { what } = body as Partial<GetRequest>
+    const id = this.#requests.open(timeoutMs, answers ?? 1, done, what)
     // Now, so that the caller hears of what is no JSON, also if the request has to wait.
-    const text = JSON.stringify({ [verb]: { id, ...body }, extra: options.extra })
-    if (this.#state === 'ready') this.#transmit(id, text)
-    else if (this.#state === 'closed') this.#requests.refuse(id, 'closed')
+    const text = JSON.stringify({ [verb]: Object.assign({ id }, body, { id }), extra })
+    const refusal = whyNotToSend(verb, text)
+    if (refusal !== undefined) this.#requests.refuse(id, refusal)
+    else if (this.#state === 'ready') this.#transmit(id, text)
+    else if (this.#state === 'closed') this.#requests.refuse(id, notSent('closed'))
     else if (this.#hasRoom()) this.#waiting.push({ id, text })
-    else this.#requests.refuse(id, 'too many wait')
+    else this.#requests.refuse(id, notSent('too many wait'))
   }
 
   /** Requests whose time is over give up their places. */
@@ -170,7 +182,7 @@ export class LiveSession {
     for (const secret of others) if (secret.scheme === 'basic') kept.push(secret)
     this.#secrets = kept
     if (this.#state === 'closed') return // since the answer came; a timer would keep the program alive
-    this.#renewal.keep(token, Date.parse(this.#ts), Date.parse(String(expires)))
+    this.#renewal.keep(token, Date.parse(String(expires)))
   }
 
   #logInAside(token: string, done: (outcome: CallOutcome) => void): Cancel {
@@ -178,7 +190,7 @@ export class LiveSession {
     const body = secretFields({ scheme: 'token', token })
     other.request('login', body, { timeoutMs: renewalMs }, ({ outcome }) => {
       if (other.state === 'closed') return
-      this.#ts = other.#ts || this.#ts // this connection may have got no `{ctrl}` for days
+      this.#lastTime = other.#lastTime ?? this.#lastTime // this one may be days old
       done(outcome)
     })
     void other.connect()
@@ -316,7 +328,7 @@ export class LiveSession {
   #receive(object: ServerObject): void {
     const { ctrl, meta } = object
     if (ctrl !== undefined) {
-      this.#ts = ctrl.ts ?? ''
+      if (ctrl.ts) this.#lastTime = { ts: ctrl.ts, at: this.#deps.clock.monotonic() }
       this.#requests.ctrl(ctrl)
       if (isShutdown(ctrl)) this.#drain()
     }
@@ -353,11 +365,6 @@ export class LiveSession {
   #settleReady(outcome: CallOutcome): void {
     for (const settle of this.#whenReady) settle(outcome)
   }
-}
-
-function isShutdown(ctrl: Ctrl): boolean {
-  const { code, text, topic, id } = ctrl
-  return code === 205 && text !== 'evicted' && topic === undefined && id === undefined
 }
 
 const readyOutcome = outcomeOf({ code: 201, text: 'created' })
