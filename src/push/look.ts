@@ -10,6 +10,9 @@ export interface Worth {
   readonly head: HeadFacts
 }
 
+/** Resolves when it is known who must hear of a message, with the notices that are on their way. */
+export type Sending = Promise<Promise<boolean>[]>
+
 /** A message about which somebody may have to hear. */
 export class NoticeLook {
   readonly delivery: EventDelivery
@@ -18,8 +21,6 @@ export class NoticeLook {
   readonly only: SecondLook['readers'] | undefined
   /** This message, and then earlier ones that were not looked at because of it. */
   standsFor: readonly Published[]
-  /** Ends when it is known who must hear of it. */
-  turn: Promise<Promise<boolean>[]> = Promise.resolve([])
   #worth: Promise<Worth | null> | null = null
 
   constructor(delivery: EventDelivery, seq: number, only: SecondLook['readers'] | undefined) {

@@ -10,13 +10,14 @@ import { freshMs } from './device-sender.ts'
 import type { DeviceSender, Update } from './device-sender.ts'
 import { someAtOnce } from '../limits.ts'
 import { leaveToLater, NoticeLook } from './look.ts'
-import type { Worth } from './look.ts'
+import type { Sending, Worth } from './look.ts'
+import { LookLines } from './look-lines.ts'
 import { plainTitle, shownName, withoutText, wording } from './notice.ts'
 import type { HeadFacts, Notice } from './notice.ts'
 import { isStillListed, memberRowOf, shownNameOf, targetsOf } from './questions.ts'
 import { unreadElsewhere, wantsNotices } from './questions.ts'
 import type { Ask } from './questions.ts'
-import { ReaderTurns } from './reader-turns.ts'
+import { maxUnpaced, ReaderTurns } from './reader-turns.ts'
 import { SecondLooks } from './second-looks.ts'
 import type { Published, SecondLook } from './second-looks.ts'
 import { askAgainMs, askedAtOnce, SilentAccounts } from './silent-accounts.ts'
@@ -66,8 +67,7 @@ export class PushReceiver implements Receiver {
   readonly isOrdered = false
   readonly settleMs: number
   readonly #deps: PushDeps
-  /** Messages whose readers are being found out, or get their notices, in the order in which they came. */
-  readonly #looks = new Map<TopicName, NoticeLook[]>()
+  readonly #lines = new LookLines()
   readonly #secondLooks: SecondLooks
   readonly #silent: SilentAccounts
   readonly #turns: ReaderTurns
@@ -97,30 +97,9 @@ export class PushReceiver implements Receiver {
     const { event } = delivery
     if (event.kind !== 'message') return true
     const look = new NoticeLook(delivery, event.seq, only)
-    return this.#inTurn(look, async (looks) =>
+    return this.#lines.inTurn(look, async (looks) =>
       errand.isWanted && !(await leaveToLater(look, looks)) ? this.#look(look, errand) : [],
     )
-  }
-
-  /** `work` begins when the earlier looks of the topic know who must hear. Resolves when its notices have ended. */
-  async #inTurn(
-    look: NoticeLook,
-    work: (looks: readonly NoticeLook[]) => NoticeLook['turn'],
-  ): Promise<boolean> {
-    const { entity: topic } = look.delivery
-    const looks = this.#looks.get(topic) ?? []
-    this.#looks.set(topic, looks)
-    // The look before this one has told of its own failure.
-    const earlier = Promise.resolve(looks.at(-1)?.turn).catch(() => null)
-    look.turn = earlier.then(() => work(looks))
-    looks.push(look)
-    try {
-      const sending = await look.turn
-      return (await Promise.all(sending)).every(Boolean)
-    } finally {
-      looks.splice(looks.indexOf(look), 1)
-      if (looks.length === 0) this.#looks.delete(topic)
-    }
   }
 
   /** The next notice says how much is unread, so nobody has to hear of what was dropped. */
@@ -134,7 +113,7 @@ export class PushReceiver implements Receiver {
   }
 
   /** Finds out who must hear of the message. Resolves with the notices that are on their way. */
-  async #look(look: NoticeLook, errand: Errand): Promise<Promise<boolean>[]> {
+  async #look(look: NoticeLook, errand: Errand): Sending {
     const { delivery, seq, only } = look
     const { entity: topic } = delivery
     const isAway = (uid: UserId): boolean => !this.#deps.reads(topic, uid)
@@ -161,7 +140,7 @@ export class PushReceiver implements Receiver {
   }
 
   /** The user hears of the first of `messages` that is news to them. */
-  async #tellOne(uid: UserId, messages: readonly Published[], errand: Errand): NoticeLook['turn'] {
+  async #tellOne(uid: UserId, messages: readonly Published[], errand: Errand): Sending {
     for (const { delivery, seq } of messages) {
       const sending = await this.#look(new NoticeLook(delivery, seq, new Map([[uid, seq]])), errand)
       if (sending.length > 0) return sending
@@ -173,7 +152,7 @@ export class PushReceiver implements Receiver {
   async #catchUp(topic: TopicName, uid: UserId, { delivery, seq }: Published): Promise<void> {
     if ((await targetsOf(this.#deps.ask, uid, topic)) === undefined) return
     const look = new NoticeLook(delivery, seq, new Map())
-    await this.#inTurn(look, async () => {
+    await this.#lines.inTurn(look, async () => {
       await this.#silent.release(topic, uid, (it) => this.#tellOne(uid, it.messages, it.errand))
       return []
     })
@@ -184,7 +163,7 @@ export class PushReceiver implements Receiver {
     { message, head }: Worth,
     found: NoticeReaders,
     errand: Errand,
-  ): Promise<Promise<boolean>[]> {
+  ): Sending {
     const { entity: topic } = delivery
     const { readers } = found
     if (readers.length === 0) return []
@@ -211,11 +190,12 @@ export class PushReceiver implements Receiver {
     }
     const sending: Promise<boolean>[] = []
     const isCall = !isGroup && head.webrtc === 'started' // it rings only for a short time
-    await someAtOnce(askedAtOnce, readers, (reader) => {
-      const notify = async (): Promise<void> => {
-        if (errand.isWanted) sending.push(...(await this.#notify(news, reader, errand)))
-      }
-      return isCall ? notify() : this.#turns.run(topic, notify)
+    await someAtOnce(askedAtOnce, readers, async (reader) => {
+      const notify = async (): Sending =>
+        errand.isWanted ? this.#notify(news, reader, errand) : []
+      const notices = await (isCall ? notify() : this.#turns.run(topic, notify))
+      sending.push(...notices)
+      if (readers.length > maxUnpaced && notices.length > 0) await this.#turns.pace(notices)
     })
     return sending
   }
@@ -261,7 +241,7 @@ export class PushReceiver implements Receiver {
     return null
   }
 
-  async #notify(news: News, reader: NoticeReader, errand: Errand): Promise<Promise<boolean>[]> {
+  async #notify(news: News, reader: NoticeReader, errand: Errand): Sending {
     const { uid } = reader
     const { topic } = news
     const { ask } = this.#deps

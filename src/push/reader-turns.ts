@@ -7,6 +7,10 @@ import type { Metrics, Timers } from '../ports.ts'
 export const maxReadersAsked = 128
 /** After so long a reader goes on without a place, ms. Otherwise one partition without an owner would stop all notices. */
 export const readerPlaceMs = 500
+/** Readers of one message whose notices are made as fast as their accounts answer. With more, each waits for the notices of one before. */
+export const maxUnpaced = 128
+/** For so long at most, ms. Otherwise a few members whose servers hang would stop the notices of their topic. */
+const paceMs = 1_000
 
 /**
  * Asks about the readers of messages a few at a time. A badge takes up to 100 questions, and a new owner begins with hundreds of
@@ -22,14 +26,25 @@ export class ReaderTurns {
     this.#timers = timers
   }
 
-  async run(topic: TopicName, ask: () => Promise<void>): Promise<void> {
+  async run<T>(topic: TopicName, ask: () => Promise<T>): Promise<T> {
     const free = await new Promise<EndTask>((begin) => this.#queue.add(topic, begin))
     const cancel = this.#timers.after(readerPlaceMs, free)
     try {
-      await ask()
+      return await ask()
     } finally {
       cancel()
       free()
     }
+  }
+
+  /**
+   * Resolves when the next reader of a large topic may follow the one who gets `notices`. Accounts answer far faster than push
+   * services, so all its notices would wait there at once, in front of those of other topics (P10).
+   */
+  pace(notices: readonly Promise<boolean>[]): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.#timers.after(paceMs, resolve)
+      void Promise.allSettled(notices).then(cancel).then(resolve)
+    })
   }
 }
