@@ -27,6 +27,7 @@ import { Inspection } from './inspection.ts'
 import { ListRows } from './list-rows.ts'
 import { Logins } from './logins.ts'
 import { noteSpeaker } from './lost-signals.ts'
+import type { SpanPort } from './outgoing-publish.ts'
 import { Pressure } from './pressure.ts'
 import type { Strain } from './pressure.ts'
 import { Proxies } from './proxies.ts'
@@ -71,6 +72,7 @@ export class Hub implements Topics {
     /** See Answering. Pages that wait for their turn have half as much, and so have backlogs. */
     longAnswerBytes?: number
     heapRoom?: HeapRoom
+    spans?: SpanPort | null
     post: Post
     /** The other members. */
     nodes(): Iterable<NodeIndex>
@@ -105,7 +107,7 @@ export class Hub implements Topics {
     )
     this.#proxies = new Proxies({ ...deps, calls, ask, backlogs, debts })
     const order: typeof this.order = (...request) => this.#order(...request)
-    this.#publishes = new Publishes({ partitions, calls, order, clock, metrics, debts })
+    this.#publishes = new Publishes({ ...deps, calls, order, debts })
     const proxies = this.#proxies
     const pages = new KeptPages(
       share('kept_page_bytes', 'Pages of history that have come before their turn'),

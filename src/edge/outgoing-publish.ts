@@ -1,8 +1,9 @@
-import type { PubCommand } from '../chat/command.ts'
+import type { PubCommand, SessionId } from '../chat/command.ts'
 import { errors } from '../errors.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
+import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Clock, Counter } from '../ports.ts'
 import { withTerm } from '../wire/publish-fields.ts'
@@ -19,6 +20,22 @@ import type { Subscriber, TopicRequest } from './topics.ts'
 import { work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
 
+/** A publish as a trace knows it. */
+export interface TracedPublish {
+  /** When it arrived, ms. */
+  readonly at: number
+  readonly topic: TopicName
+  readonly sid: SessionId
+  /** The number of the attempt that was accepted, or else of the latest. 0: there was none. */
+  readonly call: number
+}
+
+/** Hears how each publish of this node ends. */
+export interface SpanPort {
+  /** `result`: the number of the message, or what its client is told instead. */
+  ended(publish: TracedPublish, result: number | ErrorCode): void
+}
+
 /** What all publishes of a node share. */
 export interface OutgoingDeps {
   readonly partitions: number
@@ -27,6 +44,8 @@ export interface OutgoingDeps {
   readonly debts: WorkDebts
   readonly numbering: Numbering
   readonly stored: Counter
+  /** Null: nothing is traced. */
+  readonly spans: SpanPort | null
 }
 
 /** One publish, from its arrival at the edge to its answer. Its line says when it goes, and `Calls` makes the attempts. */
@@ -48,6 +67,9 @@ export class OutgoingPublish implements LinedPublish, OwnerCaller {
   #isRenewed = false
   /** Monotonic ms. Null if it went through no window. */
   #sentAt: number | null = null
+  /** These two are for its span. */
+  readonly #cameAt: number
+  #call = 0
 
   constructor(
     deps: OutgoingDeps,
@@ -66,6 +88,7 @@ export class OutgoingPublish implements LinedPublish, OwnerCaller {
     this.#partition = partitionOf(request.topic, deps.partitions)
     this.#keyProducer = command.producer
     this.#n = command.n
+    this.#cameAt = deps.spans === null ? 0 : deps.clock.now()
   }
 
   get uid(): UserId {
@@ -102,6 +125,7 @@ export class OutgoingPublish implements LinedPublish, OwnerCaller {
   make(call: number): Publish {
     const from = this.#from
     const command = this.#command
+    this.#call = call
     return [
       topicKinds.publish,
       call,
@@ -134,6 +158,7 @@ export class OutgoingPublish implements LinedPublish, OwnerCaller {
         return this.#outOfOrder(isDoubtful, deadline)
       if (reply.error === 'key-retired' && !isDoubtful && this.#renew()) return 'again'
       this.#from.deliver(replyMessage(addressee(this.#from, this.#request), reply, m[2]))
+      if (reply.error !== undefined) this.#trace(this.#call, reply.error)
     }
     this.#numbers?.end(this.#n, isDoubtful)
     if (this.#sentAt !== null) this.#line?.window?.answered(this.#sentAt)
@@ -153,7 +178,9 @@ export class OutgoingPublish implements LinedPublish, OwnerCaller {
     this.#end(isUnknown)
   }
 
-  #accepted({ 2: seq, 3: ts, 4: listeners, 5: isRepeat }: Accepted, isDoubtful: boolean): void {
+  #accepted(m: Accepted, isDoubtful: boolean): void {
+    const { 1: call, 2: seq, 3: ts, 4: listeners, 5: isRepeat } = m
+    this.#trace(call, seq)
     this.#deps.stored.add()
     this.#attachment?.accepted(seq)
     this.#deps.debts.charge(payerOf(this.#from), (listeners ?? 0) * work.delivery)
@@ -182,6 +209,14 @@ export class OutgoingPublish implements LinedPublish, OwnerCaller {
   #tellError(why: ErrorCode): void {
     const to = addressee(this.#from, this.#request)
     this.#from.deliver(errorMessage(to, why, this.#deps.clock.now()))
+    this.#trace(this.#call, why)
+  }
+
+  #trace(call: number, result: number | ErrorCode): void {
+    this.#deps.spans?.ended(
+      { at: this.#cameAt, topic: this.#request.topic, sid: this.#from.sid, call },
+      result,
+    )
   }
 
   #end(isUnknown: boolean): void {

@@ -14,7 +14,7 @@ import type { Calls } from './calls.ts'
 import { EndedProducers } from './ended-producers.ts'
 import { Numbering } from './numbering.ts'
 import { OutgoingPublish } from './outgoing-publish.ts'
-import type { OutgoingDeps } from './outgoing-publish.ts'
+import type { OutgoingDeps, SpanPort } from './outgoing-publish.ts'
 import { errorMessage, replyMessage } from './render.ts'
 import { Unanswered } from './topics.ts'
 import type { Subscriber, TopicRequest } from './topics.ts'
@@ -40,8 +40,9 @@ export class Publishes {
     clock: Clock
     metrics: Metrics
     debts: WorkDebts
+    spans?: SpanPort | null
   }) {
-    const { partitions, calls, clock, metrics, debts } = deps
+    const { partitions, calls, clock, metrics, debts, spans = null } = deps
     const ended = new EndedProducers(deps)
     const stored = metrics.counter(
       'publishes_stored_total',
@@ -54,7 +55,7 @@ export class Publishes {
     let held = 0
     const count = (more: number): void => gauge.set((held += more))
     const numbering = new Numbering(clock, count, (producer) => ended.add(producer))
-    this.#deps = { partitions, calls, clock, debts, numbering, stored }
+    this.#deps = { partitions, calls, clock, debts, numbering, stored, spans }
     this.#order = deps.order
   }
 

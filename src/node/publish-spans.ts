@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto'
-import type { Context, Tracer } from '@opentelemetry/api'
+import type { Context, SpanStatusCode, Tracer } from '@opentelemetry/api'
 import type { SpanExporter } from '@opentelemetry/sdk-trace-base'
 import { shownUrl } from '../config/url-password.ts'
+import type { SpanPort, TracedPublish } from '../edge/outgoing-publish.ts'
+import type { ErrorCode } from '../errors.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { SeldomLines } from '../limits.ts'
 import type { Clock, Logger } from '../ports.ts'
@@ -12,18 +14,14 @@ import type { TopicMessage } from '../wire/topic-messages.ts'
 
 /** Publishes without an acknowledgement whose beginning is remembered. Above: the oldest is forgotten. */
 const maxOpen = 10_000
+/** Its package is loaded only when it is needed. */
+const errorStatus: SpanStatusCode.ERROR = 2
 const packages = [
   '@opentelemetry/api',
   '@opentelemetry/sdk-trace-base',
   '@opentelemetry/exporter-trace-otlp-http',
   '@opentelemetry/resources',
 ]
-
-interface Began {
-  readonly at: number
-  readonly topic: string
-  readonly ids: SpanIds
-}
 
 interface SpanIds {
   readonly traceId: string
@@ -44,16 +42,18 @@ export interface SpanSource {
 }
 
 /**
- * Sends spans of some publishes to an OpenTelemetry collector: one from the client's node until the message is
- * acknowledged, and in it one of the owner until it is committed. Both nodes derive the ids from what the
- * publish carries anyway, and choose the same publishes, so nothing is added to any message.
+ * Sends spans of some publishes to an OpenTelemetry collector: one from the client's node until the client has its
+ * answer, and in it one of the owner until the message is committed. Both nodes derive the ids from what an
+ * attempt carries anyway, and choose the same attempts, so nothing is added to any message.
  */
-export class PublishSpans {
+export class PublishSpans implements SpanPort {
   readonly #source: SpanSource
   readonly #every: number
   readonly #clock: Clock
-  /** By role of this node, node of the client, and number of the call. */
-  readonly #open = new Map<string, Began>()
+  /** What this node has got as an owner, by node of the client and number of the call. */
+  readonly #open = new Map<string, TracedPublish>()
+  /** Publishes that ended without any attempt. They have no number, so they are chosen by this one. */
+  #unsent = 0
 
   /** One of `every` publishes is traced. */
   constructor(source: SpanSource, every: number, clock: Clock) {
@@ -62,14 +62,26 @@ export class PublishSpans {
     this.#clock = clock
   }
 
-  posted(self: NodeIndex, to: NodeIndex, m: TopicMessage): void {
-    if (m[0] === topicKinds.publish) this.#begin(`edge ${self} ${m[1]}`, m[1], m[2], m[5])
-    else if (m[0] === topicKinds.accepted) this.#end(`owner ${to} ${m[1]}`, m[1], m[2])
+  ended(publish: TracedPublish, result: number | ErrorCode): void {
+    const call = publish.call === 0 ? -++this.#unsent : publish.call
+    if (call % this.#every === 0) this.#span('root', { ...publish, call }, result)
   }
 
-  received(self: NodeIndex, from: NodeIndex, m: TopicMessage): void {
-    if (m[0] === topicKinds.publish) this.#begin(`owner ${from} ${m[1]}`, m[1], m[2], m[5])
-    else if (m[0] === topicKinds.accepted) this.#end(`edge ${self} ${m[1]}`, m[1], m[2])
+  received(from: NodeIndex, m: TopicMessage): void {
+    if (m[0] !== topicKinds.publish || m[1] % this.#every !== 0) return
+    this.#open.set(`${from} ${m[1]}`, { at: this.#clock.now(), topic: m[2], sid: m[5], call: m[1] })
+    if (this.#open.size <= maxOpen) return
+    const [oldest] = this.#open.keys()
+    if (oldest !== undefined) this.#open.delete(oldest)
+  }
+
+  posted(to: NodeIndex, m: TopicMessage): void {
+    if (m[0] !== topicKinds.accepted || m[1] % this.#every !== 0) return
+    const key = `${to} ${m[1]}`
+    const publish = this.#open.get(key)
+    if (publish === undefined) return
+    this.#open.delete(key)
+    this.#span('child', publish, m[2])
   }
 
   /** Sends what is left. */
@@ -77,34 +89,21 @@ export class PublishSpans {
     return this.#source.close()
   }
 
-  #begin(key: string, call: number, topic: string, sid: string): void {
-    if (call % this.#every !== 0) return
-    const hash = createHash('sha256').update(`${sid} ${call}`).digest('hex')
+  #span(as: 'root' | 'child', publish: TracedPublish, result: number | ErrorCode): void {
+    const hash = createHash('sha256').update(`${publish.sid} ${publish.call}`).digest('hex')
     const ids = { traceId: hash.slice(0, 32), spanId: hash.slice(32, 48) }
-    this.#open.set(key, { at: this.#clock.now(), topic, ids })
-    if (this.#open.size <= maxOpen) return
-    const [oldest] = this.#open.keys()
-    if (oldest !== undefined) this.#open.delete(oldest)
-  }
-
-  #end(key: string, call: number, seq: number): void {
-    if (call % this.#every !== 0) return
-    const began = this.#open.get(key)
-    if (began === undefined) return
-    this.#open.delete(key)
-    const isEdge = key.startsWith('edge')
     const attributes = {
       'messaging.system': 'flotilla',
-      'messaging.destination.name': began.topic,
-      'messaging.message.id': String(seq),
+      'messaging.destination.name': publish.topic,
     }
-    this.#source.tracer
-      .startSpan(
-        isEdge ? 'publish' : 'replicate',
-        { startTime: began.at, attributes },
-        this.#source.context(began.ids, isEdge ? 'root' : 'child'),
-      )
-      .end(this.#clock.now())
+    const span = this.#source.tracer.startSpan(
+      as === 'root' ? 'publish' : 'replicate',
+      { startTime: publish.at, attributes },
+      this.#source.context(ids, as),
+    )
+    if (typeof result === 'number') span.setAttribute('messaging.message.id', String(result))
+    else span.setAttribute('error.type', result).setStatus({ code: errorStatus })
+    span.end(this.#clock.now())
   }
 }
 

@@ -88,7 +88,7 @@ export class TopicLayer {
     this.#time = deps
     const post: Post = (to, m) => {
       if (trace.isOn) trace.posted(to, m)
-      if (spans !== null) spans.posted(self, to, m)
+      if (spans !== null) spans.posted(to, m)
       if (to !== self) this.#count(self, m)
       return deps.post(to, m)
     }
@@ -139,7 +139,7 @@ export class TopicLayer {
       return this.#deliverEach(from, publishesOf(m))
     if (this.trace.isOn) this.trace.received(from, m)
     if (this.busy.isOn) this.busy.received(m)
-    if (this.#spans !== null) this.#spans.received(this.#self, from, m)
+    if (this.#spans !== null) this.#spans.received(from, m)
     this.#count(from, m)
     if (isForOwner[m[0]] === true) this.owner.receive(from, m as OwnerMessage)
     else if (m[0] === topicKinds.heap) this.heapRoom.heard(from, m)

@@ -14,6 +14,7 @@ export interface TopicConformance {
   readonly owner: number
   readonly longAnswerBytes?: number
   readonly aheadMs?: readonly number[]
+  readonly spansOf?: World['spansOf']
   /** Node of the i-th client. */
   place(i: number): number
 }
@@ -31,8 +32,17 @@ export class Scene {
 
   /** n users, each with a session; the first has made the group, all are attached to it. */
   static async make(it: TopicConformance, count: number): Promise<Scene> {
-    const { nodes, longAnswerBytes, aheadMs } = it
-    const world = new World(nodes, undefined, undefined, undefined, longAnswerBytes, aheadMs)
+    const { nodes, longAnswerBytes, aheadMs, spansOf } = it
+    const world = new World(
+      nodes,
+      undefined,
+      undefined,
+      undefined,
+      longAnswerBytes,
+      aheadMs,
+      undefined,
+      spansOf,
+    )
     await world.start(it.owner)
     const clients: Client[] = []
     for (let i = 0; i < count; i++) {

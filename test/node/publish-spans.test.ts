@@ -9,6 +9,7 @@ import { realClock } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
+import { group, Scene } from '../conformance/topic.ts'
 
 const publish = (call: number): TopicMessage =>
   [topicKinds.publish, call, 'grpA', 'usrA', 'auth', `session${call}`] as unknown as TopicMessage
@@ -16,6 +17,8 @@ const publish = (call: number): TopicMessage =>
 const quiet = { clock: realClock, logger: silentLogger }
 
 interface Span {
+  readonly node: string
+  readonly attributes: readonly { key: string; value: { stringValue: string } }[]
   readonly name: string
   readonly traceId: string
   readonly spanId: string
@@ -24,43 +27,130 @@ interface Span {
   readonly endTimeUnixNano: string
 }
 
-test('a collector gets one trace of the node of the client and of the owner', async () => {
-  const got = new Map<string, Span>()
+/** A collector, and the spans that it has got. */
+async function collecting(): Promise<{ url: string; got: Span[] }> {
+  const got: Span[] = []
   const take = async (request: IncomingMessage): Promise<void> => {
     const { resourceSpans } = (await json(request)) as any
     const [{ resource, scopeSpans }] = resourceSpans
     const node = resource.attributes.find((it: any) => it.key === 'service.instance.id')
-    for (const span of scopeSpans[0].spans) got.set(`${node.value.stringValue} ${span.name}`, span)
+    for (const span of scopeSpans[0].spans) got.push({ ...span, node: node.value.stringValue })
   }
   const collector = createServer((request, response) => {
     void take(request).then(() => response.end('{}'))
   }).listen(0, '127.0.0.1')
+  onTestFinished(() => collector.close().closeAllConnections())
   await once(collector, 'listening')
-  const url = `http://127.0.0.1:${(collector.address() as AddressInfo).port}/v1/traces`
+  return { url: `http://127.0.0.1:${(collector.address() as AddressInfo).port}/v1/traces`, got }
+}
+
+const took = (span: Span): number =>
+  Number(BigInt(span.endTimeUnixNano) - BigInt(span.startTimeUnixNano)) / 1e6
+
+const errorOf = ({ attributes }: Span): string | undefined =>
+  attributes.find(({ key }) => key === 'error.type')?.value.stringValue
+
+/** Node 1 owns the group, and its two members are on node 2. `sent` ends the tracing, and gives the spans by their nodes. */
+async function traced(every = 1) {
+  const { url, got } = await collecting()
+  const sources = await Promise.all([1, 2, 3].map((i) => openSpanSource([url], `n${i}`, quiet)))
+  const scene = await Scene.make(
+    {
+      nodes: 3,
+      owner: 1,
+      place: () => 2,
+      spansOf: (node, clock) => new PublishSpans(sources[node - 1]!, every, clock),
+    },
+    2,
+  )
+  const sent = async (): Promise<Span[]> => {
+    await Promise.all(sources.map((source) => source.close()))
+    return got.sort((a, b) => a.node.localeCompare(b.node))
+  }
+  return { world: scene.world, client: scene.client(0), sent }
+}
+
+test('a collector gets one trace of the node of the client and of the owner', async () => {
+  const { url, got } = await collecting()
   let ms = 1_000
   const clock = { now: () => ms, monotonic: () => ms }
   const edge = new PublishSpans(await openSpanSource([url], 'n1', quiet), 2, clock)
   const owner = new PublishSpans(await openSpanSource([url], 'n2', quiet), 2, clock)
   for (const call of [4, 5]) {
-    edge.posted(1, 2, publish(call))
     ms = 1_001
-    owner.received(2, 1, publish(call))
+    owner.received(1, publish(call))
     ms = 1_003
-    owner.posted(2, 1, [topicKinds.accepted, call, 9, 0])
+    owner.posted(1, [topicKinds.accepted, call, 9, 0])
     ms = 1_004
-    edge.received(1, 2, [topicKinds.accepted, call, 9, 0])
-    ms = 1_000
+    edge.ended({ at: 1_000, topic: 'grpA', sid: `session${call}`, call }, 9)
   }
   await Promise.all([edge.close(), owner.close()])
-  collector.close()
 
-  expect([...got.keys()].sort()).toEqual(['n1 publish', 'n2 replicate']) // one of two publishes
-  const [whole, part] = [got.get('n1 publish')!, got.get('n2 replicate')!]
+  const names = got.map(({ node, name }) => `${node} ${name}`)
+  expect(names.sort()).toEqual(['n1 publish', 'n2 replicate']) // one of two publishes
+  const [whole, part] = got.sort((a, b) => a.node.localeCompare(b.node)) as [Span, Span]
   expect([part.traceId, part.parentSpanId]).toEqual([whole.traceId, whole.spanId])
   expect(whole.parentSpanId ?? '').toBe('')
-  const took = (span: Span): number =>
-    Number(BigInt(span.endTimeUnixNano) - BigInt(span.startTimeUnixNano)) / 1e6
   expect([took(whole), took(part)]).toEqual([4, 2])
+})
+
+test('the span of a publish includes its wait for a new owner', async () => {
+  const { world, client, sent } = await traced()
+  world.groupOf(group).commits = false
+  const id = client.publish(group, 'hello')
+  await world.settle(1_000)
+  world.kill(1)
+  world.groupOf(group).commits = true
+  world.groupOf(group).elect(3)
+  await world.settle()
+  expect(client.answer(id)).toMatchObject({ code: 202 })
+  const spans = await sent()
+  expect(spans).toMatchObject([
+    { node: 'n2', name: 'publish', status: { code: 0 } },
+    { node: 'n3', name: 'replicate', traceId: spans[0]!.traceId, parentSpanId: spans[0]!.spanId },
+  ])
+  expect(took(spans[0]!)).toBeGreaterThanOrEqual(1_000)
+})
+
+test('a publish without an answer in time is an error, also if it is stored later', async () => {
+  const { world, client, sent } = await traced()
+  const log = world.groupOf(group)
+  log.commits = false
+  const id = client.publish(group, 'hello')
+  await world.settle(4_100)
+  log.commits = true
+  log.commit()
+  await world.settle()
+  expect(client.answer(id)).toMatchObject({ code: 504 })
+  const spans = await sent()
+  expect(spans).toMatchObject([
+    { name: 'replicate', parentSpanId: spans[1]!.spanId },
+    { name: 'publish', status: { code: 2 } },
+  ])
+  expect(errorOf(spans[1]!)).toBe('no-answer')
+})
+
+test('publishes that find no owner are errors, and one of so many is traced', async () => {
+  const { world, client, sent } = await traced(3)
+  world.kill(1)
+  for (let i = 0; i < 6; i++) client.publish(group, 'hello')
+  await world.settle(4_100)
+  const spans = await sent()
+  expect(spans.map(errorOf)).toEqual(['no-owner', 'no-owner'])
+  expect(spans[0]!.traceId).not.toBe(spans[1]!.traceId)
+})
+
+test('a publish that the owner refuses is an error', async () => {
+  const { world, client, sent } = await traced()
+  world.isFull = true
+  client.publish(group, 'hello')
+  await world.settle()
+  world.isFull = false
+  await client.ask(group, { kind: 'set', sub: { mode: 'JRO' } })
+  const id = client.publish(group, 'hello')
+  await world.settle()
+  expect(client.answer(id)).toMatchObject({ code: 403 })
+  expect((await sent()).map(errorOf)).toEqual(['disk-full', 'denied'])
 })
 
 test('a collector may answer before it has read the spans, and then reset the connection', async () => {

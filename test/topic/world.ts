@@ -10,6 +10,7 @@ import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Clock, Timers } from '../../src/ports.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
 import type { Hub } from '../../src/edge/hub.ts'
+import type { PublishSpans } from '../../src/node/publish-spans.ts'
 import { TopicLayer } from '../../src/node/topic-layer.ts'
 import type { TopicOwner } from '../../src/owner/topic-owner.ts'
 import type { MessageRun, ServerMessage } from '../../src/edge/server-message.ts'
@@ -53,6 +54,7 @@ export class World {
   readonly onRestart: ((node: WorldNode) => void)[] = []
 
   readonly partitions: number
+  readonly spansOf: ((node: NodeIndex, clock: Clock) => PublishSpans) | undefined
   readonly #joining = new JoiningLinks()
 
   /** `startMs`: what the clock shows at first. A world beside parts that have the real clock must begin now. `aheadMs`: of each node's. */
@@ -64,7 +66,9 @@ export class World {
     longAnswerBytes = Infinity,
     aheadMs: readonly number[] = [],
     graceMs = 1_000,
+    spansOf?: World['spansOf'],
   ) {
+    this.spansOf = spansOf
     this.graceMs = graceMs
     this.longAnswerBytes = longAnswerBytes
     this.time = new VirtualTime(startMs)
@@ -180,6 +184,7 @@ export class WorldNode {
       loginLeaseMs: world.leaseMs,
       longAnswerBytes: world.longAnswerBytes,
       heap,
+      spans: world.spansOf?.(index, this.clock) ?? null,
     })
     this.hub = this.topics.hub
     this.owner = this.topics.owner
