@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Context, SpanStatusCode, Tracer } from '@opentelemetry/api'
-import type { SpanExporter } from '@opentelemetry/sdk-trace-base'
+import type { BatchSpanProcessor, SpanExporter, SpanProcessor } from '@opentelemetry/sdk-trace-base'
 import { shownUrl } from '../config/url-password.ts'
 import type { SpanPort, TracedPublish } from '../edge/outgoing-publish.ts'
 import type { ErrorCode } from '../errors.ts'
@@ -14,6 +14,8 @@ import type { TopicMessage } from '../wire/topic-messages.ts'
 
 /** Publishes without an acknowledgement whose beginning is remembered. Above: the oldest is forgotten. */
 const maxOpen = 10_000
+/** Spans that wait for one collector. Above: new ones are lost, and the log says so. */
+const maxWaiting = 2_048
 /** Its package is loaded only when it is needed. */
 const errorStatus: SpanStatusCode.ERROR = 2
 const packages = [
@@ -128,8 +130,8 @@ export async function openSpanSource(
   const random = new sdk.RandomIdGenerator()
   const provider = new sdk.BasicTracerProvider({
     resource: resourceFromAttributes({ 'service.name': 'flotilla', 'service.instance.id': node }),
-    spanProcessors: collectors.map(
-      (url) => new sdk.BatchSpanProcessor(logging(new OTLPTraceExporter({ url }), url, deps)),
+    spanProcessors: collectors.map((url) =>
+      sending(sdk.BatchSpanProcessor, new OTLPTraceExporter({ url }), url, deps),
     ),
     idGenerator: {
       generateTraceId: () => next?.traceId ?? random.generateTraceId(),
@@ -149,19 +151,42 @@ export async function openSpanSource(
   }
 }
 
-/** OpenTelemetry itself drops spans without a word. */
-function logging(exporter: SpanExporter, url: string, { clock, logger }: SpanDeps): SpanExporter {
+/** The way to one collector. OpenTelemetry itself drops spans without a word, so this counts those that wait. */
+function sending(
+  Batches: typeof BatchSpanProcessor,
+  exporter: SpanExporter,
+  url: string,
+  { clock, logger }: SpanDeps,
+): SpanProcessor {
   const lines = new SeldomLines(clock)
-  return {
-    export: (spans, done) =>
+  const lost = (facts: object): void => {
+    const says = 'spans are lost. Look at the collector, and at its URL in trace-collectors'
+    logger.warn({ collector: shownUrl(url), ...facts }, says)
+  }
+  let waiting = 0
+  const logging: SpanExporter = {
+    export: (spans, done) => {
+      waiting -= spans.length
       exporter.export(spans, (result) => {
-        if (result.error !== undefined && lines.isDue(url)) {
+        if (result.error !== undefined && lines.isDue('failed')) {
           const { message: why, code } = withEachAttempt(result.error) as NodeJS.ErrnoException
-          const says = 'spans are lost. Look at the collector, and at its URL in trace-collectors'
-          logger.warn({ collector: shownUrl(url), why, code }, says)
+          lost({ why, code })
         }
         done(result)
-      }),
+      })
+    },
     shutdown: () => exporter.shutdown(),
+  }
+  const batches = new Batches(logging, { maxQueueSize: maxWaiting })
+  return {
+    onStart: () => {},
+    onEnd: (span) => {
+      if (waiting < maxWaiting) {
+        waiting++
+        batches.onEnd(span)
+      } else if (lines.isDue('full')) lost({ why: `${maxWaiting} spans wait for it already` })
+    },
+    forceFlush: () => batches.forceFlush(),
+    shutdown: () => batches.shutdown(),
   }
 }

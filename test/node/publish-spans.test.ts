@@ -190,3 +190,20 @@ test('the log says once why a collector takes no spans, and not its password', a
     { collector: `http://[redacted]@${host}`, why: 'Not Found', code: 404 },
   ])
 })
+
+test('the log says once that a collector is too slow, though it takes all that is sent', async () => {
+  const { url, got } = await collecting()
+  const warnings: object[] = []
+  const logger = { ...silentLogger, warn: (facts: object) => void warnings.push(facts) }
+  const source = await openSpanSource([url], 'n1', { ...quiet, logger })
+  const make = (count: number): void => {
+    for (let span = 0; span < count; span++) source.tracer.startSpan('publish').end()
+  }
+  // One batch is under way, and the others wait.
+  make(512 + 2_048)
+  expect(warnings).toEqual([])
+  make(2)
+  await source.close()
+  expect(got).toHaveLength(512 + 2_048)
+  expect(warnings).toEqual([{ collector: url, why: '2048 spans wait for it already' }])
+})
