@@ -228,11 +228,20 @@ interface OAuthError {
 function faultOf(error: unknown): object {
   const { cause } = error as Error
   const said = (Array.isArray(cause) ? cause[0]?.parameters : error) as OAuthError | undefined
+  const status = cause instanceof Response ? cause.status : undefined
   return {
     error: String(error),
     cause: cause instanceof Error ? cause.message : '',
-    answer: { error: said?.error, error_description: said?.error_description },
+    answer: { error: said?.error, error_description: said?.error_description, status },
+    cure: issuerCureFor(cause),
   }
+}
+
+/** The library only says that the two differ. Often it is by a slash, or by the name behind a proxy. */
+function issuerCureFor(cause: unknown): string | undefined {
+  const { attribute, body } = (cause ?? {}) as { attribute?: string; body?: { issuer?: string } }
+  if (attribute !== 'issuer') return undefined
+  return `the other system calls itself ${JSON.stringify(body?.issuer)}: write that as openid.issuer, or change it there`
 }
 
 const headers = {

@@ -173,6 +173,8 @@ interface Scene {
   readonly claims?: object
   readonly clientAuthMethods?: ['client_secret_basic']
   readonly clientSecret?: string
+  /** The settings name this for the other system, whose address it gets. */
+  readonly issuer?: (address: string) => string
   readonly isUserInfoDown?: true
   readonly cancels?: true
   /** To which a link has led her. */
@@ -197,7 +199,7 @@ async function logIn({ claims, clientAuthMethods, clientSecret = 'right', ...sce
   }).callback()
   const seen = { admitted: [] as ProvedLogin[], warnings: [] as object[] }
   const { routes } = new OpenIdLogin(
-    { source: 'corp', issuer: page, page, clientId: 'chat', clientSecret },
+    { source: 'corp', issuer: scene.issuer?.(page) ?? page, page, clientId: 'chat', clientSecret },
     {
       clock: realClock,
       logger: { ...silentLogger, warn: (fields) => seen.warnings.push(fields) },
@@ -208,19 +210,22 @@ async function logIn({ claims, clientAuthMethods, clientSecret = 'right', ...sce
     },
   )
   server.on('request', (request, response) => {
-    const { pathname, searchParams: query } = new URL(request.url!, page)
+    const { pathname, searchParams: query } = new URL(page + request.url!)
     const call = { request, response, path: pathname, query } as HttpCall
     const route = routes.find(({ path }) => path === pathname)
+    request.url = request.url!.replace(/^\/+/, '/')
     if (pathname === '/me' && scene.isUserInfoDown) response.writeHead(500).end()
     else void (route ? route.handle(call) : other(request, response))
   })
   const browser = new Browser()
-  const { at } = await browser.open(`${page}/login/openid?chat=${scene.chat ?? ''}`)
+  const first = await browser.open(`${page}/login/openid?chat=${scene.chat ?? ''}`)
   const outcome = async (last: Response) => ({
     status: last.status,
     html: await last.text(),
     ...seen,
   })
+  if (!first.ok) return outcome(first)
+  const { at } = first
   if (scene.cancels) return outcome(await browser.open(`${at}/abort`))
   const consent = await browser.open(at, new URLSearchParams({ prompt: 'login', login: 'ann' }))
   return outcome(await browser.open(consent.at, new URLSearchParams({ prompt: 'consent' })))
@@ -242,6 +247,19 @@ describe('with a system that keeps to the standard', () => {
     ['the secret may have to be in the header', { clientAuthMethods }, { status: 200 }],
     ['the log names a wrong secret', { clientSecret: 'wrong' }, badSecret],
     ['also one in the header', { clientSecret: 'wrong', clientAuthMethods }, badSecret],
+    [
+      'the log names the issuer that is meant',
+      { issuer: (it) => `${it}//` },
+      {
+        status: 502,
+        warnings: [{ cure: expect.stringMatching(/calls itself "http:[^"]+\d".*openid.issuer/) }],
+      },
+    ],
+    [
+      'and the status where there is none',
+      { issuer: (it) => `${it}/realms/typo` },
+      { status: 502, warnings: [{ answer: { status: 404 } }] },
+    ],
     ['people may cancel', { cancels: true }, { status: 403, warnings: [] }],
     ['a link holds', { chat: 'grpA' }, has('data-chat="grpA"')],
     ['also for another try', { chat: 'grpA', cancels: true }, has('/login/openid?chat=grpA"')],
