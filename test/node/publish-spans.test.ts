@@ -82,7 +82,7 @@ test('a collector gets one trace of the node of the client and of the owner', as
     ms = 1_003
     owner.posted(1, [topicKinds.accepted, call, 9, 0])
     ms = 1_004
-    edge.ended({ at: 1_000, topic: 'grpA', sid: `session${call}`, call }, 9)
+    edge.ended({ at: 1_000, topic: group, sid: `session${call}`, call }, 9)
   }
   await Promise.all([edge.close(), owner.close()])
 
