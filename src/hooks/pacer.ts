@@ -43,6 +43,8 @@ export class Pacer {
   /** The receiver has asked for a pause until then, monotonic ms. */
   #askedUntil = 0
   #timer: { readonly at: number; readonly cancel: Cancel } | null = null
+  /** When it last accepted or refused a request, or got a first try while it had none, monotonic ms. */
+  #movedAt = 0
   /** How many requests it has accepted so far. */
   accepted = 0
   isClosed = false
@@ -56,6 +58,16 @@ export class Pacer {
     this.#clock = deps.clock
     this.#timers = deps.timers
     this.#lines = { first: new Line(deps.random), retry: new Line(deps.random) }
+  }
+
+  /** For so long it has had first tries, and has neither accepted nor refused anything, ms. */
+  get stuckMs(): number {
+    return this.#hasFirstTries ? this.#clock.monotonic() - this.#movedAt : 0
+  }
+
+  get #hasFirstTries(): boolean {
+    const { waiting, running } = this.#lines.first
+    return waiting.size + running > 0
   }
 
   /**
@@ -75,6 +87,7 @@ export class Pacer {
         resolve(false)
       }
       signal?.addEventListener('abort', giveUp)
+      if (!this.#hasFirstTries) this.#movedAt = this.#clock.monotonic()
       waiting.set(end, failures)
       if (kind === 'first') this.#newest = end
       this.#next()
@@ -97,6 +110,7 @@ export class Pacer {
       // Requests that were under way together fail together: that is one failure.
       if (now >= line.pausedUntil) line.pausedUntil = now + line.backoff.next()
     } else {
+      this.#movedAt = now
       for (const each of Object.values(this.#lines)) {
         each.isFailing = false
         each.backoff.reset()

@@ -35,6 +35,9 @@ const parkedMs = 24 * 3_600_000
 /** A notice whose facts are so old is brought up to date before it is sent, ms. So is each that has failed. */
 export const freshMs = 2_000
 
+/** A push service that takes none of its notices for so long counts as down, ms. */
+const downMs = 1_000
+
 /** Without a reason `abort` makes an error with a stack. */
 const ended = 'ended'
 
@@ -163,6 +166,14 @@ export class DeviceSender {
     })
   }
 
+  /** True if a notice would not leave soon: the device fails, or its push service is down. */
+  isStuck(device: Device): boolean {
+    const way = this.#deps.ways.find((it) => it.takes(device))
+    if (way === undefined) return false
+    const isFailing = this.#failing.get(device.id) !== undefined
+    return isFailing || this.#pacerOf(way, device).stuckMs >= downMs
+  }
+
   close(): void {
     this.#isClosed = true
     this.#looking?.()
@@ -177,7 +188,7 @@ export class DeviceSender {
   async #bring(line: string, open: OpenNotice): Promise<boolean> {
     const { uid, device, way, errand } = open
     const { signal } = open.stop
-    const pacer = this.#pacerOf(`${way.name} ${way.serverOf(device)}`)
+    const pacer = this.#pacerOf(way, device)
     const places = way.isAnyServer === true ? this.#places : null
     let hasFailed = false
     let pauseMs: number = retryMs[0]
@@ -332,7 +343,8 @@ export class DeviceSender {
     this.#failing.set(id, { failures: failures + 1, restsUntil: Math.max(restsUntil, asked) })
   }
 
-  #pacerOf(server: string): Pacer {
+  #pacerOf(way: PushWay, device: Device): Pacer {
+    const server = `${way.name} ${way.serverOf(device)}`
     const known = this.#pacers.get(server)
     if (known !== undefined) return known
     const made = new Pacer(atOnce, this.#deps)

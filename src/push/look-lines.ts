@@ -62,6 +62,7 @@ function endWait({ waiting }: Line, look: NoticeLook, isTurn: boolean): void {
 /** Never rejects: a look whose message cannot be read stays, and fails in its turn. */
 async function thin(line: Line): Promise<void> {
   line.isThinning = true
+  const last = line.looks.at(-1)
   const early = [...line.waiting.keys()]
     .filter(({ only }) => only === undefined)
     .slice(0, -maxWaiting)
@@ -69,4 +70,6 @@ async function thin(line: Line): Promise<void> {
     (await look.worth()) === null || (line.waiting.has(look) && leaveToLater(look, early))
   for (const look of early) if (await isSpare(look).catch(() => false)) endWait(line, look, false)
   line.isThinning = false
+  // Those that came meanwhile may have filled the partition, and then no further one comes.
+  if (line.looks.at(-1) !== last && line.waiting.size > maxWaiting) await thin(line)
 }

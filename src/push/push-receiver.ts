@@ -18,6 +18,7 @@ import { isStillListed, memberRowOf, shownNameOf, targetsOf } from './questions.
 import { unreadElsewhere, wantsNotices } from './questions.ts'
 import type { Ask } from './questions.ts'
 import { maxUnpaced, ReaderTurns } from './reader-turns.ts'
+import type { BegunNotice } from './reader-turns.ts'
 import { SecondLooks } from './second-looks.ts'
 import type { Published, SecondLook } from './second-looks.ts'
 import { askAgainMs, askedAtOnce, SilentAccounts } from './silent-accounts.ts'
@@ -25,7 +26,7 @@ import { askAgainMs, askedAtOnce, SilentAccounts } from './silent-accounts.ts'
 export interface PushDeps {
   readonly clock: Clock
   readonly timers: Timers
-  readonly sender: Pick<DeviceSender, 'send' | 'close'>
+  readonly sender: Pick<DeviceSender, 'send' | 'isStuck' | 'close'>
   /** False: notices hold neither text nor names. */
   readonly hasContent: boolean
   /** As in {@link Receiver}. */
@@ -78,7 +79,11 @@ export class PushReceiver implements Receiver {
     this.settleMs = deps.settleMs
     this.#secondLooks = new SecondLooks(deps.timers, deps.idleMs)
     this.#turns = new ReaderTurns(deps)
-    this.#silent = new SilentAccounts({ ...deps, catchUp: (...who) => this.#catchUp(...who) })
+    this.#silent = new SilentAccounts({
+      ...deps,
+      answers: async (topic, uid) => (await targetsOf(deps.ask, uid, topic)) !== undefined,
+      catchUp: (topic, latest) => this.#catchUp(topic, latest),
+    })
   }
 
   wants(event: DeliveryEvent): boolean {
@@ -148,12 +153,11 @@ export class PushReceiver implements Receiver {
     return []
   }
 
-  /** The member is released only in a turn: the looks before it may add later messages. */
-  async #catchUp(topic: TopicName, uid: UserId, { delivery, seq }: Published): Promise<void> {
-    if ((await targetsOf(this.#deps.ask, uid, topic)) === undefined) return
+  /** Members are released only in a turn: the looks before it may add later messages. */
+  async #catchUp(topic: TopicName, { delivery, seq }: Published): Promise<void> {
     const look = new NoticeLook(delivery, seq, new Map())
     await this.#lines.inTurn(look, async () => {
-      await this.#silent.release(topic, uid, (it) => this.#tellOne(uid, it.messages, it.errand))
+      await this.#silent.release(topic, (uid, it) => this.#tellOne(uid, it.messages, it.errand))
       return []
     })
   }
@@ -191,11 +195,11 @@ export class PushReceiver implements Receiver {
     const sending: Promise<boolean>[] = []
     const isCall = !isGroup && head.webrtc === 'started' // it rings only for a short time
     await someAtOnce(askedAtOnce, readers, async (reader) => {
-      const notify = async (): Sending =>
+      const notify = async (): Promise<BegunNotice[]> =>
         errand.isWanted ? this.#notify(news, reader, errand) : []
       const notices = await (isCall ? notify() : this.#turns.run(topic, notify))
-      sending.push(...notices)
-      if (readers.length > maxUnpaced && notices.length > 0) await this.#turns.pace(notices)
+      sending.push(...notices.map(({ ended }) => ended))
+      if (readers.length > maxUnpaced) await this.#turns.pace(notices)
     })
     return sending
   }
@@ -241,12 +245,13 @@ export class PushReceiver implements Receiver {
     return null
   }
 
-  async #notify(news: News, reader: NoticeReader, errand: Errand): Sending {
+  async #notify(news: News, reader: NoticeReader, errand: Errand): Promise<BegunNotice[]> {
     const { uid } = reader
     const { topic } = news
-    const { ask } = this.#deps
+    const { ask, sender } = this.#deps
     const targets = this.#silent.has(topic, uid) ? undefined : await targetsOf(ask, uid, topic)
-    if (targets === undefined) return [this.#silent.add(topic, uid, news.standsFor, errand)]
+    if (targets === undefined)
+      return [{ ended: this.#silent.add(topic, uid, news.standsFor, errand), isStuck: true }]
     if (targets === null || targets.devices.length === 0) return []
     const listedAt = this.#deps.clock.monotonic()
     const badge = reader.unread + (await unreadElsewhere(ask, uid, topic, targets.noticed))
@@ -256,7 +261,8 @@ export class PushReceiver implements Receiver {
       const notice = news.isEdited ? withoutText(whole, device.lang) : whole
       const update = this.#updateOf(delivery, uid, device, notice, listedAt)
       this.#deps.onNotice?.(topic, uid, device, notice)
-      return this.#deps.sender.send(uid, device, notice, errand, update, news.knownAt)
+      const ended = sender.send(uid, device, notice, errand, update, news.knownAt)
+      return { ended, isStuck: sender.isStuck(device) }
     })
   }
 

@@ -12,6 +12,13 @@ export const maxUnpaced = 128
 /** For so long at most, ms. Otherwise a few members whose servers hang would stop the notices of their topic. */
 const paceMs = 1_000
 
+export interface BegunNotice {
+  /** Resolves when its delivery may end. False: it was given up. */
+  readonly ended: Promise<boolean>
+  /** Its account, device or push service fails. To wait for it would only slow down the readers behind it. */
+  readonly isStuck: boolean
+}
+
 /**
  * Asks about the readers of messages a few at a time. A badge takes up to 100 questions, and a new owner begins with hundreds of
  * messages for each partition. All at once they would take every call that the node may have open, and users would be refused.
@@ -41,10 +48,12 @@ export class ReaderTurns {
    * Resolves when the next reader of a large topic may follow the one who gets `notices`. Accounts answer far faster than push
    * services, so all its notices would wait there at once, in front of those of other topics (P10).
    */
-  pace(notices: readonly Promise<boolean>[]): Promise<void> {
-    return new Promise((resolve) => {
+  async pace(notices: readonly BegunNotice[]): Promise<void> {
+    const leaving = notices.filter(({ isStuck }) => !isStuck).map(({ ended }) => ended)
+    if (leaving.length === 0) return
+    await new Promise<void>((resolve) => {
       const cancel = this.#timers.after(paceMs, resolve)
-      void Promise.allSettled(notices).then(cancel).then(resolve)
+      void Promise.allSettled(leaving).then(cancel).then(resolve)
     })
   }
 }

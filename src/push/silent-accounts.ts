@@ -33,8 +33,10 @@ export interface SilentAccountsDeps {
   readonly timers: Timers
   readonly logger: Logger
   owns(topic: TopicName): boolean
-  /** Asks the account. If it answers, this releases the member. It must not reject. */
-  catchUp(topic: TopicName, uid: UserId, latest: Published): Promise<void>
+  /** Asks the account. It must not reject. */
+  answers(topic: TopicName, uid: UserId): Promise<boolean>
+  /** Calls `release` in a turn of the topic. It must not reject. */
+  catchUp(topic: TopicName, latest: Published): Promise<unknown>
 }
 
 /**
@@ -45,6 +47,8 @@ export class SilentAccounts {
   readonly #deps: SilentAccountsDeps
   /** By topic and user. */
   readonly #waiting = new Map<string, Waiting>()
+  /** Those whose accounts have answered, until their topic has a turn for them. A large one may take minutes, so nobody waits for that. */
+  readonly #back = new Map<TopicName, Set<UserId>>()
   #looking: Cancel | null = null
   #isAsking = false
   #isClosed = false
@@ -73,8 +77,19 @@ export class SilentAccounts {
     })
   }
 
-  /** The member waits here no longer. `tell` resolves with the notices that are on their way; this resolves with it. */
+  /** Members whose accounts are back wait here no longer. `tell` resolves with the notices that are on their way; this resolves with it. */
   async release(
+    topic: TopicName,
+    tell: (uid: UserId, missed: Missed) => Promise<Promise<boolean>[]>,
+  ): Promise<void> {
+    const back = [...(this.#back.get(topic) ?? [])]
+    this.#back.delete(topic)
+    await someAtOnce(askedAtOnce, back, (uid) =>
+      this.#releaseOne(topic, uid, (it) => tell(uid, it)),
+    )
+  }
+
+  async #releaseOne(
     topic: TopicName,
     uid: UserId,
     tell: (missed: Missed) => Promise<Promise<boolean>[]>,
@@ -133,7 +148,11 @@ export class SilentAccounts {
     this.#isAsking = true
     const all = [...this.#waiting.values()]
     await someAtOnce(askedAtOnce, all, async ({ topic, uid, messages: [latest] }) => {
-      if (latest !== undefined && this.has(topic, uid)) await this.#deps.catchUp(topic, uid, latest)
+      if (latest === undefined || !this.has(topic, uid) || this.#back.get(topic)?.has(uid)) return
+      if (!(await this.#deps.answers(topic, uid))) return
+      const back = this.#back.get(topic)
+      this.#back.set(topic, (back ?? new Set<UserId>()).add(uid))
+      if (back === undefined) void this.#deps.catchUp(topic, latest)
     })
     this.#isAsking = false
   }

@@ -19,7 +19,7 @@ function burst(answerMs: number) {
     seen.asking--
     return { devices: [{ id: 'phone', lang: '' }], noticed: [] } as never
   }
-  const sender = { send: async () => ++seen.sent > 0, close() {} }
+  const sender = { send: async () => ++seen.sent > 0, isStuck: () => false, close() {} }
   const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
   const rest = { hasContent: false, settleMs: 0, idleMs: 60_000, reads: () => false }
   const receiver = new PushReceiver({ ...system, ...rest, owns: () => true, sender, ask })

@@ -8,12 +8,14 @@ import { virtualWay } from './virtual-way.ts'
 
 const edit = '{"replace":":1"}'
 
-/** `grpLarge` has so many readers, other topics have `ann`. Their service takes 320 notices a second; that of the first `hanging` none. */
-function channel(count: number, hanging = 0) {
+/** `grpLarge` has so many readers, other topics have `ann`. Their service takes 320 notices a second; `down` refuses all, and others hang. */
+function channel(count: number, serverOf = (_reader: number) => 'service') {
   const { time, seen, sender, errand } = virtualWay((id) => ({
-    isTaken: true,
-    ms: id.startsWith('service') ? 50 : 1e9,
+    isTaken: !id.startsWith('down'),
+    ms: /^(service|down)/.test(id) ? 50 : 1e9,
   }))
+  /** Accounts that do not answer. */
+  const silent = new Set<string>()
   const readers = Array.from({ length: count }, (_, n) => ({ uid: `${n}`, unread: 1 }))
   const ask = async (entity: string, question: EntityRequest): Promise<EntityResponse> => {
     if (question.kind === 'row')
@@ -23,7 +25,8 @@ function channel(count: number, hanging = 0) {
       const isAll = entity === 'grpLarge' && question.only === undefined
       return { readers: isAll ? readers : [{ uid, unread: 1 }] } as never
     }
-    const id = `${Number(entity) < hanging ? entity : 'service'}/${entity}`
+    if (silent.has(entity)) return undefined as never
+    const id = `${entity === 'ann' ? 'service' : serverOf(Number(entity))}/${entity}`
     return { devices: [{ id, lang: '' }], noticed: [] } as never
   }
   const noticed = new Set<number>()
@@ -48,7 +51,7 @@ function channel(count: number, hanging = 0) {
     open.add(seq)
     void receiver.take(delivery as unknown as EventDelivery, errand).then(() => open.delete(seq))
   }
-  return { time, seen, publish, open, deleted, noticed }
+  return { time, seen, publish, open, deleted, noticed, silent }
 }
 
 test('P10: the notice of another chat does not wait for those of a large channel', async () => {
@@ -70,10 +73,60 @@ test('all readers hear of a channel that writes faster than its notices leave', 
 })
 
 test('readers whose servers hang do not stop the others', async () => {
-  const { time, seen, publish } = channel(200, 64)
+  const { time, seen, publish } = channel(200, (n) => (n < 64 ? `${n}` : 'service'))
   publish()
   await time.advance(3_000)
   expect(seen.taken).toHaveLength(200 - 64)
+})
+
+test.each(['down', 'hanging'])('a service that is %s does not slow down another', async (bad) => {
+  const { time, seen, publish } = channel(2_000, (n) => (n % 10 === 0 ? 'service' : bad))
+  for (const round of [1, 2]) {
+    publish()
+    await time.advance(3_000)
+    expect(seen.taken).toHaveLength(round * 200)
+  }
+})
+
+test('readers whose accounts are silent do not slow down the others', async () => {
+  const { time, seen, publish, silent } = channel(1_000)
+  for (let n = 0; n < 1_000; n += 2) silent.add(`${n}`)
+  publish()
+  await time.advance(3_000)
+  expect(seen.taken).toHaveLength(500)
+})
+
+test('P10: a member of another chat whose account is back does not wait for a large channel', async () => {
+  const { time, seen, publish, silent } = channel(2_000)
+  silent.add('0').add('ann')
+  publish()
+  publish('grpOther')
+  await time.advance(100)
+  silent.delete('0')
+  await time.advance(1_000)
+  silent.delete('ann')
+  await time.advance(1_000)
+  expect(seen.taken.includes('service/ann')).toBe(true)
+})
+
+test('all readers whose accounts are back hear of a channel that goes on writing', async () => {
+  const { time, seen, publish, silent } = channel(640)
+  for (let n = 0; n < 320; n++) silent.add(`${n}`)
+  for (let n = 0; n < 30; n++) {
+    publish()
+    await time.advance(200)
+    silent.clear()
+  }
+  expect(new Set(seen.taken).size).toBe(640)
+})
+
+test('P10: messages that come all at once during a round keep few deliveries open', async () => {
+  const { time, publish, open } = channel(320)
+  publish()
+  await time.advance(1)
+  for (let n = 0; n < 255; n++) publish()
+  await time.advance(1)
+  expect(open.size).toBeLessThan(32)
 })
 
 test.each([

@@ -183,7 +183,11 @@ test('of scheduled messages that fall due together, each author hears of that of
     clock: new VirtualTime(),
     timers: new VirtualTime(),
     logger: silentLogger,
-    sender: { send: async (uid, _device, { seq }) => heard.push([uid, seq]) > 0, close: () => {} },
+    sender: {
+      send: async (uid, _device, { seq }) => heard.push([uid, seq]) > 0,
+      isStuck: () => false,
+      close: () => {},
+    },
   })
   const taken = [ben, ben, ann, ann].map((from, at) => {
     const message = async () => ({ from, ts: 9, head: null, content: '"hello"' })

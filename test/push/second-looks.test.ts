@@ -38,7 +38,11 @@ test.for([
     timers: time,
     logger: silentLogger,
     reads: () => isThere,
-    sender: { send: async (_user, _device, { seq }) => heard.push(seq) > 0, close: () => {} },
+    sender: {
+      send: async (_user, _device, { seq }) => heard.push(seq) > 0,
+      isStuck: () => false,
+      close: () => {},
+    },
   })
   const write = (seq: number): void => {
     const stored = { from: '', ts: 9, head: null, content: '"hello"' } as StoredMessage
@@ -73,7 +77,7 @@ test('a topic that is never quiet keeps few of its messages', async () => {
     timers: time,
     logger: silentLogger,
     reads: () => true,
-    sender: { send: async () => true, close: () => {} },
+    sender: { send: async () => true, isStuck: () => false, close: () => {} },
   })
   const message = async () => ({ from: '', ts: 9, head: null, content: '"hello"' }) as StoredMessage
   const write = async (seq: number): Promise<WeakRef<object>> => {
