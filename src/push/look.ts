@@ -56,3 +56,14 @@ export async function leaveToLater(
   }
   return false
 }
+
+/** The look at the latest message that `look` stands for and that is still there. They may have waited for minutes since they were read. */
+export async function latestLeft(look: NoticeLook): Promise<NoticeLook> {
+  if (look.standsFor.length === 1) return look
+  for (const [at, { delivery, seq }] of look.standsFor.entries()) {
+    const left = new NoticeLook(delivery, seq, undefined)
+    left.standsFor = look.standsFor.slice(at)
+    if ((await left.worth()) !== null) return left
+  }
+  return look
+}

@@ -9,7 +9,7 @@ import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import { freshMs } from './device-sender.ts'
 import type { DeviceSender, Update } from './device-sender.ts'
 import { someAtOnce } from '../limits.ts'
-import { leaveToLater, NoticeLook } from './look.ts'
+import { latestLeft, leaveToLater, NoticeLook } from './look.ts'
 import type { Sending, Worth } from './look.ts'
 import { LookLines } from './look-lines.ts'
 import { plainTitle, shownName, withoutText, wording } from './notice.ts'
@@ -103,7 +103,9 @@ export class PushReceiver implements Receiver {
     if (event.kind !== 'message') return true
     const look = new NoticeLook(delivery, event.seq, only)
     return this.#lines.inTurn(look, async (looks) =>
-      errand.isWanted && !(await leaveToLater(look, looks)) ? this.#look(look, errand) : [],
+      errand.isWanted && !(await leaveToLater(look, looks))
+        ? this.#look(await latestLeft(look), errand)
+        : [],
     )
   }
 

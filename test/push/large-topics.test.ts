@@ -21,6 +21,7 @@ function channel(count: number, serverOf = (_reader: number) => 'service') {
     if (question.kind === 'row')
       return { acs: { want: J | R | P, given: J | R | P }, seq: 1, read: 0 } as never
     if (question.kind === 'notice-readers') {
+      if (deleted.has(question.seq)) return { readers: [] } as never
       const uid = question.only ?? 'ann'
       const isAll = entity === 'grpLarge' && question.only === undefined
       return { readers: isAll ? readers : [{ uid, unread: 1 }] } as never
@@ -147,3 +148,14 @@ test.each([
     expect([[...noticed], open.size]).toEqual([[1, latest], 0])
   },
 )
+
+test('a message that has waited is not forgotten when many behind it are deleted', async () => {
+  const { time, publish, deleted, noticed } = channel(320)
+  for (let n = 0; n < 40; n++) {
+    publish()
+    await time.advance(1)
+  }
+  for (let seq = 3; seq <= 40; seq++) deleted.add(seq)
+  await time.advance(3_000)
+  expect([...noticed]).toEqual([1, 2])
+})
