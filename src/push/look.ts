@@ -57,13 +57,11 @@ export async function leaveToLater(
   return false
 }
 
-/** The look at the latest message that `look` stands for and that is still there. They may have waited for minutes since they were read. */
-export async function latestLeft(look: NoticeLook): Promise<NoticeLook> {
-  if (look.standsFor.length === 1) return look
-  for (const [at, { delivery, seq }] of look.standsFor.entries()) {
-    const left = new NoticeLook(delivery, seq, undefined)
-    left.standsFor = look.standsFor.slice(at)
-    if ((await left.worth()) !== null) return left
-  }
+/** The look at the latest of the earlier messages that `look` stands for. Null: there is none. */
+export function lookBefore({ standsFor }: NoticeLook): NoticeLook | null {
+  const [, earlier] = standsFor
+  if (earlier === undefined) return null
+  const look = new NoticeLook(earlier.delivery, earlier.seq, undefined)
+  look.standsFor = standsFor.slice(1)
   return look
 }

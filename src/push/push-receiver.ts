@@ -9,7 +9,7 @@ import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import { freshMs } from './device-sender.ts'
 import type { DeviceSender, Update } from './device-sender.ts'
 import { someAtOnce } from '../limits.ts'
-import { latestLeft, leaveToLater, NoticeLook } from './look.ts'
+import { leaveToLater, lookBefore, NoticeLook } from './look.ts'
 import type { Sending, Worth } from './look.ts'
 import { LookLines } from './look-lines.ts'
 import { plainTitle, shownName, withoutText, wording } from './notice.ts'
@@ -103,9 +103,7 @@ export class PushReceiver implements Receiver {
     if (event.kind !== 'message') return true
     const look = new NoticeLook(delivery, event.seq, only)
     return this.#lines.inTurn(look, async (looks) =>
-      errand.isWanted && !(await leaveToLater(look, looks))
-        ? this.#look(await latestLeft(look), errand)
-        : [],
+      errand.isWanted && !(await leaveToLater(look, looks)) ? this.#look(look, errand) : [],
     )
   }
 
@@ -126,10 +124,14 @@ export class PushReceiver implements Receiver {
     const isAway = (uid: UserId): boolean => !this.#deps.reads(topic, uid)
     if (only !== undefined && ![...only.keys()].some(isAway)) return []
     const worth = await look.worth()
-    if (worth === null) return []
-    const { from: author } = worth.message
-    const found = await this.#readersOf(look, errand)
+    const found = worth === null ? { readers: [] } : await this.#readersOf(look, errand)
     if (found === null) return []
+    if (worth === null || found.readers.length === 0) {
+      // It may have been deleted since it was read. The topic knows that before the store does.
+      const before = lookBefore(look)
+      return before === null ? [] : this.#look(before, errand)
+    }
+    const { from: author } = worth.message
     const readers = found.readers.filter(
       ({ uid }) => only === undefined || (only.get(uid) ?? Infinity) <= seq,
     )

@@ -21,7 +21,7 @@ function channel(count: number, serverOf = (_reader: number) => 'service') {
     if (question.kind === 'row')
       return { acs: { want: J | R | P, given: J | R | P }, seq: 1, read: 0 } as never
     if (question.kind === 'notice-readers') {
-      if (deleted.has(question.seq)) return { readers: [] } as never
+      if (deleted.has(question.seq) || leaving.has(question.seq)) return { readers: [] } as never
       const uid = question.only ?? 'ann'
       const isAll = entity === 'grpLarge' && question.only === undefined
       return { readers: isAll ? readers : [{ uid, unread: 1 }] } as never
@@ -44,6 +44,8 @@ function channel(count: number, serverOf = (_reader: number) => 'service') {
   onTestFinished(() => receiver.close())
   /** Deliveries that have not ended, and messages that were deleted, by seq. */
   const [open, deleted] = [new Set<number>(), new Set<number>()]
+  /** Messages of whose deletion the topic knows, and the store not yet. */
+  const leaving = new Set<number>()
   let last = 0
   const publish = (entity = 'grpLarge', head: string | null = null): void => {
     const seq = ++last
@@ -52,7 +54,7 @@ function channel(count: number, serverOf = (_reader: number) => 'service') {
     open.add(seq)
     void receiver.take(delivery as unknown as EventDelivery, errand).then(() => open.delete(seq))
   }
-  return { time, seen, publish, open, deleted, noticed, silent }
+  return { time, seen, publish, open, deleted, leaving, noticed, silent }
 }
 
 test('P10: the notice of another chat does not wait for those of a large channel', async () => {
@@ -158,4 +160,12 @@ test('a message that has waited is not forgotten when many behind it are deleted
   for (let seq = 3; seq <= 40; seq++) deleted.add(seq)
   await time.advance(3_000)
   expect([...noticed]).toEqual([1, 2])
+})
+
+test('a message is not forgotten when the one that came with it is just being deleted', async () => {
+  const { time, publish, leaving, noticed } = channel(1)
+  for (const head of [null, null, edit, null]) publish('grpOther', head)
+  leaving.add(4)
+  await time.advance(100)
+  expect([...noticed]).toEqual([2])
 })

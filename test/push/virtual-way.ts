@@ -12,13 +12,15 @@ export function virtualWay(
   hasDevices = (_user: string) => true,
 ) {
   const time = new VirtualTime()
-  const seen = { tried: [] as string[], taken: [] as string[], open: 0, mostOpen: 0 }
+  /** Of the last notice that was taken, by device. */
+  const latestSeq = new Map<string, number>()
+  const seen = { tried: [] as string[], taken: [] as string[], latestSeq, open: 0, mostOpen: 0 }
   const way: PushWay = {
     name: 'web',
     isAnyServer: true,
     takes: () => true,
     serverOf: ({ id }) => id.split('/')[0]!,
-    send: async (_user, { id }): Promise<Sent> => {
+    send: async (_user, { id }, { seq }): Promise<Sent> => {
       const { isTaken, ms, retryAfterMs = null } = answer(id)
       seen.tried.push(id)
       seen.mostOpen = Math.max(seen.mostOpen, ++seen.open)
@@ -26,6 +28,7 @@ export function virtualWay(
       seen.open--
       if (!isTaken) return { kind: 'failed', why: '500', retryAfterMs }
       seen.taken.push(id)
+      latestSeq.set(id, seq)
       return { kind: 'sent' }
     },
     close: () => {},
