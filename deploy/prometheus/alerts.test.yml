@@ -277,3 +277,43 @@ tests:
             exp_annotations:
               summary: n1 removes no unused files, because a partition does not answer it
               cure: '`flotilla doctor` names the partition. Bring back its nodes, or the links to them. Until then such files count for the quotas.'
+  - interval: 1m
+    name: clients get errors for a moment, and later for good, while all nodes are ready
+    input_series:
+      - { series: 'flotilla_publishes_stored_total{node="n1"}', values: 0+60x10 600+0x10 }
+      - { series: 'flotilla_publishes_failed_total{node="n1"}', values: 0 0 50+0x8 110+60x10 }
+      - { series: 'flotilla_api_call_seconds_count{node="n1"}', values: 0+60x21 }
+      - { series: 'flotilla_api_failed_total{node="n1"}', values: 0 0 50+0x8 80+30x10 }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: FlotillaPublishesFail }
+      - { eval_time: 6m, alertname: FlotillaPublishesFail }
+      - { eval_time: 6m, alertname: FlotillaApiCallsFail }
+      - eval_time: 15m
+        alertname: FlotillaPublishesFail
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: 100% of all publishes fail
+              cure: '`flotilla doctor` names nodes, links and disks that fail. If it finds nothing, look in the logs for the hook that decides about messages, and in `flotilla top` for too much load.'
+      - eval_time: 15m
+        alertname: FlotillaApiCallsFail
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 50% of the calls of the API fail
+              cure: Run `flotilla doctor`. Your program gets the name of the error in each answer, and docs/errors.md says what it means.
+  - interval: 1m
+    name: some devices fail, and later all
+    input_series:
+      - { series: 'flotilla_push_sent_total{node="n1"}', values: 0+9x15 135+0x20 }
+      - { series: 'flotilla_push_failed_total{node="n1"}', values: 0+1x36 }
+      - { series: 'flotilla_push_refused_total{node="n1"}', values: 0+0x36 }
+    alert_rule_test:
+      - { eval_time: 15m, alertname: FlotillaPushFails }
+      - eval_time: 32m
+        alertname: FlotillaPushFails
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: No push service takes notices
+              cure: The lines of the logs that say `a notice was not taken` tell which way fails, and why. See docs/operating/push.md.

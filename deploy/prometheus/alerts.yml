@@ -45,6 +45,20 @@ groups:
         annotations:
           summary: '{{ $labels.node }} leads {{ $value }} partitions that commit nothing'
           cure: /readyz of the node says what they wait for.
+      - alert: FlotillaPublishesFail
+        expr: sum(rate(flotilla_publishes_failed_total[2m])) / (sum(rate(flotilla_publishes_failed_total[2m])) + sum(rate(flotilla_publishes_stored_total[2m]))) > 0.05
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of all publishes fail'
+          cure: '`flotilla doctor` names nodes, links and disks that fail. If it finds nothing, look in the logs for the hook that decides about messages, and in `flotilla top` for too much load.'
+      - alert: FlotillaApiCallsFail
+        expr: sum(rate(flotilla_api_failed_total[2m])) / sum(rate(flotilla_api_call_seconds_count[2m])) > 0.05
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of the calls of the API fail'
+          cure: Run `flotilla doctor`. Your program gets the name of the error in each answer, and docs/errors.md says what it means.
       - alert: FlotillaNodeCutOff
         expr: flotilla_peer_up < flotilla_meta_members - 1
         for: 2m
@@ -178,6 +192,13 @@ groups:
         annotations:
           summary: '{{ $labels.node }} keeps getting no answer from the hook that decides about messages'
           cure: Look at that program. Meanwhile such messages are stored unchecked, or refused, as its `onFailure` says.
+      - alert: FlotillaPushFails
+        expr: sum(rate(flotilla_push_failed_total[5m]) + rate(flotilla_push_refused_total[5m])) > 0 and sum(rate(flotilla_push_sent_total[5m])) == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: No push service takes notices
+          cure: The lines of the logs that say `a notice was not taken` tell which way fails, and why. See docs/operating/push.md.
       - alert: FlotillaEventsLost
         expr: increase(flotilla_deliveries_lost_total[1h]) > 0
         labels: { severity: warning }

@@ -21,7 +21,7 @@ import { meterStrangers } from '../session/stranger-meters.ts'
 import type { StrangerMetering } from '../session/stranger-meters.ts'
 import { dropIdleType } from '../session/request-body.ts'
 import { inTurn } from '../session/requests-in-turn.ts'
-import { tracedMessages } from './trace.ts'
+import { traceReport } from './trace.ts'
 import type { People } from './people.ts'
 import { profileRoutes } from './profile.ts'
 import { restorationRoutes } from './restoration-routes.ts'
@@ -207,7 +207,7 @@ function facts(app: FastifyInstance, options: AdminOptions): void {
       const says = `${said} is no name of a topic, like grp… or p2p…; flotilla topic find tells them`
       throw Object.assign(new Error(says), { statusCode: 400 })
     }
-    return { messages: tracedMessages(await node.trace(topic)) }
+    return traceReport(await node.trace(topic))
   })
 }
 

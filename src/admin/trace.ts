@@ -1,7 +1,7 @@
 import type { NodeIndex } from '../ids/node-index.ts'
 
 /**
- * Where a publish was, in this order: its node sent it to the owner, the owner had it, the owner heard that it is
+ * Where a publish was, in this order: its node took it from the client, the owner had it, the owner heard that it is
  * committed, its node could answer the client, and a node sent it to those who read the topic there.
  */
 export type Hop = 'forwarded' | 'arrived' | 'committed' | 'acknowledged' | 'delivered'
@@ -17,6 +17,9 @@ export interface HopNote {
   readonly at: number
 }
 
+/** No attempt has this number. A note `forwarded` with it stands for a publish whose client got an error. */
+export const failedCall = 0
+
 /** What one node has noted. Null: it does not answer. */
 export interface NodeNotes {
   readonly name: string
@@ -27,6 +30,18 @@ export interface TracedMessage {
   readonly seq: number
   /** `ms`: since the first hop. Clocks of different machines may differ by some ms. */
   readonly hops: readonly { readonly node: string; readonly hop: Hop; readonly ms: number }[]
+}
+
+export interface TraceReport {
+  readonly messages: readonly TracedMessage[]
+  /** Publishes whose clients got an error. Missing: the node that was asked is of 0.3.36 or older. */
+  readonly failed?: number
+}
+
+export function traceReport(nodes: readonly NodeNotes[]): TraceReport {
+  const all = nodes.flatMap(({ notes }) => notes ?? [])
+  const failed = all.filter(({ hop, call }) => hop === 'forwarded' && call === failedCall)
+  return { messages: tracedMessages(nodes), failed: failed.length }
 }
 
 /** Puts together what all nodes have noted. Messages whose acknowledgement nobody has noted are left out. */

@@ -91,6 +91,7 @@ export class ApiServer {
   readonly #connections: ApiConnections
   readonly #meters: HttpMeters
   readonly #refused: Counter
+  readonly #failed: Counter
   #drained: Promise<void> | undefined
 
   constructor(deps: ApiServerDeps) {
@@ -101,6 +102,10 @@ export class ApiServer {
     this.#refused = deps.metrics.counter(
       'api_refused_total',
       'Calls of the API that were answered with an error',
+    )
+    this.#failed = deps.metrics.counter(
+      'api_failed_total',
+      'Calls of the API that were answered with a status of 500 or above',
     )
     this.#app = fastify({
       logger: false,
@@ -180,9 +185,11 @@ export class ApiServer {
     const body = bodySchema(one)
     const seconds = this.#deps.metrics.histogram(
       'api_call_seconds',
-      'Time from a call of the API to its answer',
-      [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 4],
+      'From the headers of a call of the API to its answer, also if that is an error',
+      [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 2.5, 5, 10, 30],
     )
+    const time = ({ began }: CallSoFar): void =>
+      seconds.observe((this.#deps.clock.monotonic() - began) / 1_000)
     // As a schema of the route it would be compiled at the start, and most routes are never called.
     const shape = answerSchema(one)
     server.route({
@@ -194,17 +201,24 @@ export class ApiServer {
         querystring: { ...objectOf(one.query ?? {}), additionalProperties: false },
       },
       onRequest: async (request) => {
-        apps.set(request, await this.#admit(request, one.scope))
+        const call: CallSoFar = { began: this.#deps.clock.monotonic(), app: null }
+        calls.set(request, call)
+        call.app = await this.#admit(request, one.scope)
         if (!request.raw.complete) admittedEarly.add(request)
+      },
+      onError: async (request) => {
+        const call = calls.get(request)
+        if (call !== undefined) time(call)
       },
       // No body is an empty one: what is missing there has a name.
       preValidation: async (request) => {
         if (body !== null) request.body ??= {}
       },
       handler: async (request, reply) => {
-        const began = this.#deps.clock.monotonic()
-        const answer = await this.#runner.carryOut(one, this.#callOf(one, request, reply))
-        seconds.observe((this.#deps.clock.monotonic() - began) / 1_000)
+        const call = calls.get(request) as CallSoFar
+        const admitted = this.#callOf(one, call.app as AppKey, request, reply)
+        const answer = await this.#runner.carryOut(one, admitted)
+        time(call)
         reply.code(one.status ?? 200)
         const written =
           answer instanceof JsonText
@@ -226,9 +240,8 @@ export class ApiServer {
     return bytes
   }
 
-  #callOf(one: Operation, request: FastifyRequest, reply: FastifyReply): AdmittedCall {
+  #callOf(one: Operation, app: AppKey, request: FastifyRequest, reply: FastifyReply): AdmittedCall {
     const { raw, url, headers, ip: address } = request
-    const app = apps.get(request) as AppKey
     const { params, query } = request as Pick<AdmittedCall, 'params' | 'query'>
     const type = raw.headersDistinct['content-type']?.[0] ?? '' // as sent: an empty file has one, too
     return {
@@ -279,6 +292,7 @@ export class ApiServer {
   #refuse(reply: FastifyReply, problem: Problem): FastifyReply {
     this.#refused.add()
     const body = bodyOf(problem)
+    if (body.status >= 500) this.#failed.add()
     if (errors[problem.error].retry === 'later') reply.header('retry-after', '1')
     // A program that is still sending would not see the answer.
     if (problem.error === 'draining' && !hasBody(reply.request.raw)) {
@@ -332,8 +346,15 @@ const places: Readonly<Record<string, string>> = {
   querystring: 'the query',
 }
 
+interface CallSoFar {
+  /** Monotonic ms. The check of the key counts: it waits for an owner, too. */
+  readonly began: number
+  /** Null until it is admitted. */
+  app: AppKey | null
+}
+
 /** What earlier steps of a request found out. */
-const apps = new WeakMap<FastifyRequest, AppKey>()
+const calls = new WeakMap<FastifyRequest, CallSoFar>()
 const texts = new WeakMap<FastifyRequest, string>()
 /** Calls whose key was looked at before all of their body had come. */
 const admittedEarly = new WeakSet<FastifyRequest>()

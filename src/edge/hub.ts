@@ -27,7 +27,7 @@ import { Inspection } from './inspection.ts'
 import { ListRows } from './list-rows.ts'
 import { Logins } from './logins.ts'
 import { noteSpeaker } from './lost-signals.ts'
-import type { SpanPort } from './outgoing-publish.ts'
+import type { SpanSlot } from './outgoing-publish.ts'
 import { Pressure } from './pressure.ts'
 import type { Strain } from './pressure.ts'
 import { Proxies } from './proxies.ts'
@@ -72,7 +72,7 @@ export class Hub implements Topics {
     /** See Answering. Pages that wait for their turn have half as much, and so have backlogs. */
     longAnswerBytes?: number
     heapRoom?: HeapRoom
-    spans?: SpanPort | null
+    tracing?: SpanSlot
     post: Post
     /** The other members. */
     nodes(): Iterable<NodeIndex>
@@ -166,7 +166,8 @@ export class Hub implements Topics {
     const { command, topic } = request
     if (command.kind === 'pub') this.debts.charge(from.uid, work.publish)
     if (!this.#logins.isSure(from.principal.sid)) {
-      this.#requests.fail(from, request, 'no-owner')
+      if (command.kind === 'pub') this.#publishes.fail(from, request, 'no-owner')
+      else this.#requests.fail(from, request, 'no-owner')
       return done()
     }
     if (kindOf(topic) === 'fnd' && this.#search.takes(request)) {

@@ -5,7 +5,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { Clock, Counter } from '../ports.ts'
+import type { Clock, Counter, Metrics } from '../ports.ts'
 import { withTerm } from '../wire/publish-fields.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { Accepted, Publish, TopicMessage } from '../wire/topic-messages.ts'
@@ -22,7 +22,7 @@ import type { WorkDebts } from './work-debts.ts'
 
 /** A publish as a trace knows it. */
 export interface TracedPublish {
-  /** When it arrived, ms. */
+  /** When it arrived, ms. 0: nothing was traced then. */
   readonly at: number
   readonly topic: TopicName
   readonly sid: SessionId
@@ -36,6 +36,20 @@ export interface SpanPort {
   ended(publish: TracedPublish, result: number | ErrorCode): void
 }
 
+/** Is read for each publish, because `flotilla trace` comes and goes. */
+export interface SpanSlot {
+  /** Null: nothing is traced. */
+  readonly spans: SpanPort | null
+}
+
+/** The hook that decides about messages counts here, too. */
+export function failedPublishes(metrics: Metrics): Counter {
+  return metrics.counter(
+    'publishes_failed_total',
+    'Publishes of clients of this node that got a code of 500 or above, because of their owner or the hook. Some may be stored all the same',
+  )
+}
+
 /** What all publishes of a node share. */
 export interface OutgoingDeps {
   readonly partitions: number
@@ -44,8 +58,8 @@ export interface OutgoingDeps {
   readonly debts: WorkDebts
   readonly numbering: Numbering
   readonly stored: Counter
-  /** Null: nothing is traced. */
-  readonly spans: SpanPort | null
+  readonly failed: Counter
+  readonly tracing: SpanSlot
 }
 
 /** One publish, from its arrival at the edge to its answer. Its line says when it goes, and `Calls` makes the attempts. */
@@ -88,7 +102,7 @@ export class OutgoingPublish implements LinedPublish, OwnerCaller {
     this.#partition = partitionOf(request.topic, deps.partitions)
     this.#keyProducer = command.producer
     this.#n = command.n
-    this.#cameAt = deps.spans === null ? 0 : deps.clock.now()
+    this.#cameAt = deps.tracing.spans === null ? 0 : deps.clock.now()
   }
 
   get uid(): UserId {
@@ -158,7 +172,7 @@ export class OutgoingPublish implements LinedPublish, OwnerCaller {
         return this.#outOfOrder(isDoubtful, deadline)
       if (reply.error === 'key-retired' && !isDoubtful && this.#renew()) return 'again'
       this.#from.deliver(replyMessage(addressee(this.#from, this.#request), reply, m[2]))
-      if (reply.error !== undefined) this.#trace(this.#call, reply.error)
+      if (reply.error !== undefined) this.#noteError(reply.error)
     }
     this.#numbers?.end(this.#n, isDoubtful)
     if (this.#sentAt !== null) this.#line?.window?.answered(this.#sentAt)
@@ -209,11 +223,16 @@ export class OutgoingPublish implements LinedPublish, OwnerCaller {
   #tellError(why: ErrorCode): void {
     const to = addressee(this.#from, this.#request)
     this.#from.deliver(errorMessage(to, why, this.#deps.clock.now()))
+    this.#noteError(why)
+  }
+
+  #noteError(why: ErrorCode): void {
+    if (errors[why].ctrl >= 500) this.#deps.failed.add()
     this.#trace(this.#call, why)
   }
 
   #trace(call: number, result: number | ErrorCode): void {
-    this.#deps.spans?.ended(
+    this.#deps.tracing.spans?.ended(
       { at: this.#cameAt, topic: this.#request.topic, sid: this.#from.sid, call },
       result,
     )

@@ -3,6 +3,7 @@ import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import { replies } from '../chat/replies.ts'
 import type { CtrlPart } from '../chat/replies.ts'
 import type { NewScheduled } from '../chat/scheduled.ts'
+import type { ErrorCode } from '../errors.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -13,8 +14,8 @@ import type { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
 import { EndedProducers } from './ended-producers.ts'
 import { Numbering } from './numbering.ts'
-import { OutgoingPublish } from './outgoing-publish.ts'
-import type { OutgoingDeps, SpanPort } from './outgoing-publish.ts'
+import { failedPublishes, OutgoingPublish } from './outgoing-publish.ts'
+import type { OutgoingDeps, SpanSlot } from './outgoing-publish.ts'
 import { errorMessage, replyMessage } from './render.ts'
 import { Unanswered } from './topics.ts'
 import type { Subscriber, TopicRequest } from './topics.ts'
@@ -40,9 +41,9 @@ export class Publishes {
     clock: Clock
     metrics: Metrics
     debts: WorkDebts
-    spans?: SpanPort | null
+    tracing?: SpanSlot
   }) {
-    const { partitions, calls, clock, metrics, debts, spans = null } = deps
+    const { partitions, calls, clock, metrics, debts, tracing = { spans: null } } = deps
     const ended = new EndedProducers(deps)
     const stored = metrics.counter(
       'publishes_stored_total',
@@ -55,7 +56,8 @@ export class Publishes {
     let held = 0
     const count = (more: number): void => gauge.set((held += more))
     const numbering = new Numbering(clock, count, (producer) => ended.add(producer))
-    this.#deps = { partitions, calls, clock, debts, numbering, stored, spans }
+    const failed = failedPublishes(metrics)
+    this.#deps = { partitions, calls, clock, debts, numbering, stored, failed, tracing }
     this.#order = deps.order
   }
 
@@ -79,6 +81,14 @@ export class Publishes {
     // Each call of a program is a session of its own, with one publish.
     if (from.isProgram === true && command.producer !== '') publish.send(limits.requestDeadlineMs)
     else publish.lineUp()
+  }
+
+  /** Refuses a publish that the cluster cannot take now, before any attempt. */
+  fail(from: Subscriber, request: TopicRequest, why: ErrorCode): void {
+    const at = this.#deps.clock.now()
+    from.deliver(errorMessage(addressee(from, request), why, at))
+    this.#deps.failed.add()
+    this.#deps.tracing.spans?.ended({ at, topic: request.topic, sid: from.sid, call: 0 }, why)
   }
 
   /**

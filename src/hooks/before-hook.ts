@@ -11,6 +11,7 @@ import { secretsOf } from './settings.ts'
 import type { HookSettings } from './settings.ts'
 import { signedHeaders } from './signature.ts'
 import { FairPlaces } from '../edge/fair-places.ts'
+import { failedPublishes } from '../edge/outgoing-publish.ts'
 
 /** Messages that a node asks about at the same time, and how many of them may be of one user. Others wait. */
 const atOnce = 256
@@ -39,6 +40,7 @@ export class BeforeHook {
   readonly #places: FairPlaces
   readonly #failed: Counter
   readonly #unasked: Counter
+  readonly #failedPublishes: Counter
   #asked = 0
 
   constructor(
@@ -58,6 +60,7 @@ export class BeforeHook {
       { inAll: atOnce, forOne: perUser },
       deps.metrics.gauge('hooks_questions_waiting', 'Messages that wait for a place at the hook'),
     )
+    this.#failedPublishes = failedPublishes(deps.metrics)
     this.#unasked = deps.metrics.counter(
       'hooks_unasked_total',
       'Messages that were not stored because they got no place at the hook in time',
@@ -75,7 +78,7 @@ export class BeforeHook {
   async ask(topic: TopicName, from: UserId, command: PubCommand): Promise<HookVerdict> {
     if (!this.#places.enterNow(from) && !(await this.#waitForPlace(from))) {
       this.#unasked.add()
-      return { kind: 'unknown' }
+      return this.#unknown()
     }
     return this.#put(topic, from, command).finally(() => this.#places.leave(from))
   }
@@ -105,8 +108,14 @@ export class BeforeHook {
       this.#failed.add()
       const why = asError(error).message
       this.#logger.warn({ why, onFailure }, 'the hook did not decide about a message')
-      return onFailure === 'accept' ? { kind: 'accept', command } : { kind: 'unknown' }
+      return onFailure === 'accept' ? { kind: 'accept', command } : this.#unknown()
     }
+  }
+
+  /** The sender gets 503. */
+  #unknown(): HookVerdict {
+    this.#failedPublishes.add()
+    return { kind: 'unknown' }
   }
 
   close(): void {

@@ -79,7 +79,7 @@ export class TopicLayer {
 
   constructor(deps: TopicLayerDeps) {
     const { self, spans = null } = deps
-    const trace = new TopicTrace(self, deps.clock)
+    const trace = new TopicTrace(self, deps.clock, spans)
     this.trace = trace
     this.busy = new BusyTopics(deps.clock)
     this.#self = self
@@ -100,7 +100,7 @@ export class TopicLayer {
         listeners: this.hub.countListeners() + this.owner.countListeners(),
       }),
     })
-    this.hub = new Hub({ ...deps, post, heapRoom: this.heapRoom })
+    this.hub = new Hub({ ...deps, post, heapRoom: this.heapRoom, tracing: trace })
     this.#detour = new LoginDetour({ ...deps, post, hub: this.hub })
     this.owner = new TopicOwner({
       ...deps,

@@ -42,6 +42,8 @@ export class RequestQueue {
   #waitingBytes = 0
   /** The size of the message that is being carried out. */
   #bytes = 0
+  /** When that message came, if it has waited here; monotonic ms. Its client has waited since then. */
+  #cameAt: number | null = null
   /** Open requests for which later ones wait. One that acts for another user may count twice. */
   #barriers = 0
   #isPumping = false
@@ -86,7 +88,7 @@ export class RequestQueue {
   begin(isBarrier: boolean, isTimed = true): () => void {
     const { clock, metrics, requestMemory } = this.#deps
     const { address } = this.#owner
-    const began = isTimed ? clock.monotonic() : 0
+    const began = isTimed ? (this.#cameAt ?? clock.monotonic()) : 0
     const bytes = this.#bytes
     let isOpen = true
     this.#open++
@@ -147,9 +149,9 @@ export class RequestQueue {
   }
 
   #wait(payload: Buffer, codec: ClientCodec): void {
-    const { metrics, requestMemory } = this.#deps
+    const { clock, metrics, requestMemory } = this.#deps
     this.#waiting ??= new WaitingMessages()
-    this.#waiting.push(payload, codec)
+    this.#waiting.push(payload, codec, clock.monotonic())
     this.#countWaiting(payload.length)
     this.#awaitPayment()
     const count = this.#open + this.#waiting.length
@@ -165,10 +167,12 @@ export class RequestQueue {
   #takeWaiting(waiting: WaitingMessages): void {
     this.#isPumping = true
     while (waiting.length > 0 && !this.#mustWait && !this.#owner.hasEnded) {
-      const { payload, codec } = waiting.shift()
+      const { payload, codec, at } = waiting.shift()
       this.#countWaiting(-payload.length)
+      this.#cameAt = at
       this.#run(payload, codec)
     }
+    this.#cameAt = null
     this.#isPumping = false
     if (this.#owner.hasEnded) return
     if (waiting.length === 0) this.#waiting = null

@@ -117,7 +117,7 @@ export function sessionMetrics(from: Metrics): SessionMetrics {
     owed: from.gauge('session_owed', 'Logouts, clean-ups and new codes that wait for an owner.'),
     latency: from.histogram(
       'session_request_seconds',
-      'From a request to its last answer. Typing and receipts are left out.',
+      'From reading a request to its last answer, also if that is an error. Typing and receipts are left out.',
       seconds,
     ),
     roundTrip: from.histogram('session_rtt_seconds', 'From ping to pong.', seconds),

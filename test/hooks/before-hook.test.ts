@@ -5,7 +5,8 @@ import { BeforeHook, verdictOf } from '../../src/hooks/before-hook.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { realSystem } from '../../src/node/system.ts'
-import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { silentLogger } from '../../src/ports.ts'
+import { countingMetrics } from '../session/counting-metrics.ts'
 import { World } from '../topic/world.ts'
 import { HookServer } from './hook-server.ts'
 import type { HookAnswer } from './hook-server.ts'
@@ -27,7 +28,8 @@ const useless: Readonly<Record<string, HookAnswer>> = {
 test.for(Object.entries(useless))('a hook that %s', async ([, answer]) => {
   await using server = await HookServer.start()
   server.answer = () => answer
-  const deps = { ...realSystem(() => {}), logger: silentLogger, metrics: noMetrics }
+  const counts = new Map<string, number>()
+  const deps = { ...realSystem(() => {}), logger: silentLogger, metrics: countingMetrics(counts) }
   const { url, secret } = server
   const deadlineMs = answer === 'hang' ? 200 : 3_000
   const ask = async (onFailure: 'accept' | 'refuse') => {
@@ -38,6 +40,7 @@ test.for(Object.entries(useless))('a hook that %s', async ([, answer]) => {
   }
   expect(await ask('accept')).toEqual({ kind: 'accept', command })
   expect(await ask('refuse')).toEqual({ kind: 'unknown' })
+  expect(counts.get('publishes_failed_total')).toBe(1)
   if (answer !== 'hang') expect(server.requests).toBe(2)
 })
 

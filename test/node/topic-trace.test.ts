@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
-import { tracedMessages } from '../../src/admin/trace.ts'
+import { tracedMessages, traceReport } from '../../src/admin/trace.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { TopicTrace } from '../../src/node/topic-trace.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
+import { group, Scene } from '../conformance/topic.ts'
 
 const topic = 'grpA' as TopicName
 const other = 'grpB' as TopicName
@@ -56,4 +57,51 @@ test('it ends by itself when nobody asks any more', () => {
   ms += 11_000
   node.posted(2, publish(1, other)) // any message ends it, not only one of the topic
   expect(node.isOn).toBe(false)
+})
+
+/** Node 1 owns the group, and its members are on node 2. */
+async function traced() {
+  const scene = await Scene.make({ nodes: 3, owner: 1, place: () => 2 }, 2)
+  const { world } = scene
+  const report = () =>
+    traceReport(world.nodes.map((it) => ({ name: '', notes: it.topics.trace.notes(group) })))
+  report()
+  const counted = () => world.node(2).counts.get('publishes_failed_total') ?? 0
+  return { world, client: scene.client(0), report, counted }
+}
+
+test('the times of a message include its wait for a new owner', async () => {
+  const { world, client, report, counted } = await traced()
+  world.kill(1)
+  client.publish(group, 'hello')
+  await world.settle(1_000)
+  world.groupOf(group).elect(3)
+  await world.settle()
+  const { messages, failed } = report()
+  expect(messages[0]?.hops.find(({ hop }) => hop === 'arrived')?.ms).toBeGreaterThanOrEqual(1_000)
+  expect([failed, counted()]).toEqual([0, 0])
+})
+
+test.for([503, 504])(
+  'a publish that gets %i counts, in the trace and as a metric',
+  async (code) => {
+    const { world, client, report, counted } = await traced()
+    if (code === 503) world.kill(1)
+    else world.groupOf(group).commits = false
+    const id = client.publish(group, 'hello')
+    await world.settle(4_100)
+    expect(client.answer(id)).toMatchObject({ code })
+    expect(counted()).toBe(1)
+    expect(report()).toEqual({ messages: [], failed: 1 })
+  },
+)
+
+test('so does one that is refused because nobody can confirm its login', async () => {
+  const { world, client, report, counted } = await traced()
+  world.kill(1)
+  await world.settle(world.leaseMs + 1_000)
+  report()
+  const id = client.publish(group, 'hello')
+  expect(client.answer(id)).toMatchObject({ code: 503 })
+  expect([counted(), report().failed]).toEqual([1, 1])
 })

@@ -9,7 +9,7 @@ import { grpTopic } from '../../src/ids/topic-name.ts'
 import { realSystem } from '../../src/node/system.ts'
 import type { System } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
-import type { CertificateSource, Metrics } from '../../src/ports.ts'
+import type { CertificateSource } from '../../src/ports.ts'
 import type { ClientProtocol, ConnectionProtocol } from '../../src/session/client-protocol.ts'
 import type { HttpRoute } from '../../src/session/http-route.ts'
 import type { PollRelay } from '../../src/session/long-polling.ts'
@@ -21,6 +21,7 @@ import { TokenMint } from '../../src/session/token.ts'
 import type { TokenFacts } from '../../src/session/token.ts'
 import type { VirtualTime } from '../peer/virtual-time.ts'
 import { cardOf, MemoryTopics } from './memory-topics.ts'
+import { countingMetrics } from './counting-metrics.ts'
 
 export const stockSalt = Buffer.from('T713/rYYgW7g4m3vG6zGRh7+FM1t0T8j13koXScOAj4=', 'base64')
 export const stockKey = 'AQEAAAABAAD_rAp4DJh05a1HAwFT3A6K'
@@ -221,10 +222,4 @@ export async function eventually(holds: () => boolean, withinMs = 5_000): Promis
   }
 }
 
-export function countingMetrics(counts: Map<string, number>): Metrics {
-  return {
-    counter: (name) => ({ add: (n = 1) => void counts.set(name, (counts.get(name) ?? 0) + n) }),
-    gauge: (name) => ({ set: (value) => void counts.set(name, value) }),
-    histogram: (name) => ({ observe: () => void counts.set(name, (counts.get(name) ?? 0) + 1) }),
-  }
-}
+export { countingMetrics }

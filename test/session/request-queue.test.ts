@@ -96,3 +96,22 @@ test('typing and receipts do not count as time for which clients wait', () => {
   queue.beginCommand('s1', { command: { kind: 'note', what: 'call', seq: 1 } } as never)()
   expect([timed, queue.open]).toEqual([1, 0])
 })
+
+test('a client waits from when its request is read, also behind a barrier', () => {
+  let ms = 1_000
+  const waited: number[] = []
+  const deps = {
+    requestMemory: new RequestMemory(new MemoryShare(1_000_000, { set() {} })),
+    clock: { monotonic: () => ms },
+    metrics: { latency: { observe: (seconds: number) => waited.push(seconds) } },
+    topics: { debts },
+  } as unknown as SessionDeps
+  const owner = { payer: '', address: '', run: () => queue.begin(false)() }
+  const queue: RequestQueue = new RequestQueue(owner as never, {} as never, deps)
+  const attached = queue.begin(true)
+  for (ms of [2_000, 4_500]) queue.take(Buffer.alloc(1), 'json')
+  ms = 5_000
+  attached()
+  queue.take(Buffer.alloc(1), 'json')
+  expect(waited).toEqual([4, 3, 0.5, 0])
+})

@@ -22,6 +22,7 @@ import { WorldGroup } from './world-group.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { ampleMemory } from '../partition/memory.ts'
 import { SetHeap } from './set-heap.ts'
+import { countingMetrics } from '../session/counting-metrics.ts'
 
 export const partitions = 4
 
@@ -142,6 +143,7 @@ export class World {
 }
 
 export class WorldNode {
+  readonly counts = new Map<string, number>()
   readonly index: NodeIndex
   readonly clock: Clock
   readonly topics: TopicLayer
@@ -179,7 +181,7 @@ export class WorldNode {
       clock: this.clock,
       timers,
       logger: silentLogger,
-      metrics: noMetrics,
+      metrics: countingMetrics(this.counts),
       presenceGraceMs: world.graceMs,
       loginLeaseMs: world.leaseMs,
       longAnswerBytes: world.longAnswerBytes,

@@ -13,7 +13,7 @@ import type {
 import type { NewSecret, SecretReport } from '../../admin/secret-rotation.ts'
 import type { KnownToken, NewToken } from '../../admin/administration.ts'
 import type { ProfileKind } from '../../admin/profile.ts'
-import type { TracedMessage } from '../../admin/trace.ts'
+import type { TraceReport } from '../../admin/trace.ts'
 import type { VitalsReport } from '../../admin/vitals.ts'
 import type {
   ClockFacts,
@@ -144,9 +144,9 @@ export class AdminClient {
     return (await this.#get('/v1/nodes', [200])) as NodesReport
   }
 
-  async trace(topic: string): Promise<{ readonly messages: readonly TracedMessage[] }> {
+  async trace(topic: string): Promise<TraceReport> {
     const path = `/v1/trace?topic=${encodeURIComponent(topic)}`
-    return (await this.#get(path, [200])) as { messages: TracedMessage[] }
+    return (await this.#get(path, [200])) as TraceReport
   }
 
   /** As V8 writes profiles. Takes so many `seconds`. */

@@ -36,11 +36,17 @@ export const traceCommand: CommandModule<object, Arguments> = {
     const topic = said.replace(/^chn/, 'grp')
     const nodes = findCluster(where)
     if (topic.startsWith('grp')) await refuseMissing(topic, nodes)
-    const seen = new Map<number, number>()
+    const look = () => askAny(nodes, (admin) => admin.trace(topic))
+    // The nodes may still have the notes of an earlier trace, from a time when all was well.
+    const earlier = await look()
+    const seen = new Map(earlier.messages.map(({ seq }) => [seq, settledLooks]))
+    let reported = earlier.failed ?? 0
     let shown = 0
     say(`waiting for messages in ${topic}; Ctrl-C ends it`)
     while (shown < count) {
-      const { messages } = await askAny(nodes, (admin) => admin.trace(topic))
+      const { messages, failed = 0 } = await look()
+      if (failed > reported) say(`publishes whose clients got an error: ${failed - reported}`)
+      reported = Math.max(reported, failed)
       for (const message of messages) {
         const looks = (seen.get(message.seq) ?? 0) + 1
         seen.set(message.seq, looks)
