@@ -13,6 +13,9 @@ export interface Look {
   readonly ring: RingReport
 }
 
+/** A cluster in which more publishes fail is not well. The alert FlotillaPublishesFail has the same share. */
+const maxFailedShare = 0.05
+
 /** Of one node, per second. `cpu` is in cores. */
 export interface Rates {
   readonly stored: number
@@ -128,10 +131,11 @@ export function movedPartitions(before: RingReport | undefined, now: RingReport)
 }
 
 /** One sentence about the cluster as it is, and whether it is good news. */
-export function healthOf({ nodes, ring }: Look): {
-  readonly isWell: boolean
-  readonly says: string
-} {
+export function healthOf(
+  now: Look,
+  before?: Look,
+): { readonly isWell: boolean; readonly says: string } {
+  const { nodes, ring } = now
   const silent = nodes.filter(({ vitals }) => vitals === null).map(({ name }) => name)
   const leaderless = ring.partitions.filter(({ actual }) => actual === null).length
   const unready = nodes.flatMap(({ name, vitals }) =>
@@ -147,6 +151,7 @@ export function healthOf({ nodes, ring }: Look): {
       : []),
     ...unready,
     ...damaged.map(({ name }) => `${name} has a damaged store: see flotilla doctor`),
+    ...failuresBetween(before, now),
   ]
   const isWell = bad.length === 0
   const well = nodes.length === 1 ? 'The node is well' : `All ${nodes.length} nodes are well`
@@ -154,6 +159,19 @@ export function healthOf({ nodes, ring }: Look): {
     state === 'active' ? [] : [`${name} is ${state}`],
   )
   return { isWell, says: [...(isWell ? [well] : bad), ...changing].join(' · ') }
+}
+
+/** Nodes may all be ready while no message gets through, as when the hook that decides about messages fails. */
+function failuresBetween(before: Look | undefined, now: Look): string[] {
+  let [failed, all] = [0, 0]
+  for (const { name, vitals } of now.nodes) {
+    const from = vitalsOf(name, before)
+    if (vitals === null || from === null || vitals.upMs <= from.upMs) continue
+    const here = (vitals.failed ?? 0) - (from.failed ?? 0)
+    failed += here
+    all += here + vitals.stored - from.stored
+  }
+  return failed > all * maxFailedShare ? [`${failed} of ${all} publishes have just failed`] : []
 }
 
 function vitalsOf(name: string, look: Look | undefined): Vitals | null {

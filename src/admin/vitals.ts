@@ -24,6 +24,8 @@ export interface Vitals extends Readiness {
   readonly stored: number
   readonly received: number
   readonly sent: number
+  /** Counter: such publishes that got a code of 500 or above. Nodes up to 0.3.36 do not say it. */
+  readonly failed?: number
   /** Counter: how long clients waited for answers, s. */
   readonly requests: Distribution
   /** Counter: how long the disk took to sync writes of the log, s. */

@@ -125,6 +125,7 @@ export class ClusterQuestions {
       groups: metrics.value('groups'),
       leads: metrics.value('groups_led'),
       stored: metrics.value('publishes_stored_total'),
+      failed: metrics.value('publishes_failed_total'),
       received: metrics.value('session_frames_in_total'),
       sent: metrics.value('session_frames_out_total'),
       requests: metrics.distribution('session_request_seconds'),

@@ -101,6 +101,23 @@ test('a node that goes on with a damaged store is not well, although it is ready
   })
 })
 
+test('ready nodes are not well while more than one publish in twenty fails', () => {
+  const first = { ...calm, failed: 7 }
+  const before = look([first, calm], ['n1'])
+  // The second node is of a version that does not count failures.
+  const after = (failed: number, upMs = 11_000) => {
+    const nodes = [
+      { ...first, upMs, failed: 7 + failed },
+      { ...calm, upMs: 11_000, stored: 119 },
+    ]
+    return healthOf(look(nodes, ['n1']), before)
+  }
+  expect(after(2)).toEqual({ isWell: false, says: '2 of 21 publishes have just failed' })
+  expect(after(1).isWell).toBe(true)
+  expect(after(2, 5).isWell).toBe(true) // it began anew
+  expect(healthOf(before).isWell).toBe(true)
+})
+
 test('a node that is draining is named, although all is well', () => {
   const before = look([calm, calm], ['n1'])
   const as = (state: 'active' | 'draining'): Look => ({

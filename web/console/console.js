@@ -52,7 +52,7 @@ async function nameCluster() {
 }
 
 function show(before, now) {
-  const health = healthOf(now)
+  const health = healthOf(now, before)
   say(health.says, health.isWell)
   if (before !== undefined) for (const event of eventsBetween(before, now)) note(event)
   const names = now.nodes.map(({ name }) => name)

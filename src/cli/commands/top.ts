@@ -65,7 +65,7 @@ async function look(nodes: readonly KnownNode[]): Promise<Look> {
 function figures(before: Look, now: Look): object {
   const waited = waitedBetween(before, now)
   return {
-    ...healthOf(now),
+    ...healthOf(now, before),
     busiest: busiestOf(now, maxBusy),
     waitedS: { p50: percentile(waited, 0.5), p99: percentile(waited, 0.99) },
     nodes: now.nodes.map(({ name, role = 'data', state, vitals }) => ({
@@ -81,7 +81,7 @@ function figures(before: Look, now: Look): object {
 
 /** Without `before` there are no rates yet. */
 function shown(before: Look | undefined, now: Look): string {
-  const { isWell, says } = healthOf(now)
+  const { isWell, says } = healthOf(now, before)
   const rates = now.nodes.map(({ name }) => ratesOf(name, before, now))
   const sum = (of: 'stored' | 'sent'): string =>
     Math.round(rates.reduce((all, rate) => all + (rate?.[of] ?? 0), 0)).toLocaleString('en-US')
