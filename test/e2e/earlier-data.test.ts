@@ -52,6 +52,7 @@ const versions = [
   '0.3.34',
   '0.3.35',
   '0.3.36',
+  '0.3.37',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
