@@ -342,9 +342,10 @@ test('what was refused because the key had ended comes with the next run', async
   const files = { ...oneChannel('keys'), 'keys/2021-01-01.json': [say('1609500000.0', 'W1', 'a')] }
   const path = writeFolder(join(folder, 'keys'), files)
   const ended = new ApiCalls({ addresses: [node.api], key: 'ended' })
-  await bring(path, 'keys-done', {}, (calls) => ({
+  const first = bring(path, 'keys-done', {}, (calls) => ({
     call: (method, to, body) => (to.endsWith('/messages') ? ended : calls).call(method, to, body),
   })).finally(() => ended.close())
+  await expect(first).rejects.toMatchObject({ status: 401 })
   expect(await bring(path, 'keys-done')).toMatchObject({ messages: 1 })
 })
 

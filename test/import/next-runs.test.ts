@@ -81,7 +81,7 @@ const refusing =
 
 test('reactions that were refused come with the next run', async () => {
   const files = exported('liked', 'channels.json', say(0, 'liked1', likedBy('liked2')))
-  await bring('liked', files, {}, refusing('/reactions', 401, 'auth-failed'))
+  await bring('liked', files, {}, refusing('/reactions', 403, 'denied'))
   const here = await bring('liked', files)
   expect(await messagesIn(here['Cliked'])).toMatchObject([{ react: [{ val: '👍' }] }])
 })
