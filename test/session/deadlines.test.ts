@@ -10,6 +10,7 @@ import { pass, truthOf } from '../topic/drawn-links.ts'
 import { account, World } from '../topic/world.ts'
 import { AccountEdges, base64, basic, byCode } from './account-edge.ts'
 import type { VirtualClient } from './virtual-edge.ts'
+import { sentCopy } from '../topic/sent-copy.ts'
 
 const email = (fields: object) => ({ meth: 'email', ...fields })
 const newUser = (login: string) => ({
@@ -96,7 +97,7 @@ function slowDown(world: World, { answerMs = 0, tripMs = 0, diskMs = 0 }): void 
   const post = world.post.bind(world)
   world.post = (from, to, message) => {
     if (from === to) return post(from, to, message)
-    const copy = structuredClone(message)
+    const copy = sentCopy(message)
     time.after(tripMs / 2 + (to === 3 ? answerMs : 0), () => post(from, to, copy))
     return true
   }

@@ -2,6 +2,7 @@ import type { NodeIndex } from '../../src/ids/node-index.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import type { ChaosTime, Dice } from './chaos-time.ts'
 import { JoiningLinks } from './joining-links.ts'
+import { sentCopy } from './sent-copy.ts'
 
 /** What the links tell a node. */
 export interface LinkEnd {
@@ -57,7 +58,7 @@ export class ChaosLinks {
     const link = this.#link(from.index, to)
     const { connection } = link
     if (connection === 0) return true // swallowed: nobody knows yet
-    const copy = structuredClone(message) as TopicMessage
+    const copy = sentCopy(message)
     const arrive = this.#joining.send(connection, copy, (arrived) => {
       const end = this.ends.get(to)
       if (link.connection !== connection || end?.alive() !== true) return

@@ -1,5 +1,6 @@
 import type { NodeIndex } from '../../src/ids/node-index.ts'
 import type { World } from './world.ts'
+import { sentCopy } from './sent-copy.ts'
 
 /** Links of a world that can be held. Each keeps its order, so only what goes over different links can overtake. */
 export class LateLinks {
@@ -17,7 +18,7 @@ export class LateLinks {
       if (this.#broken.has(`${from} ${to}`)) return this.#unnoticed.has(`${from} ${to}`)
       const held = this.#held.get(`${from} ${to}`)
       if (held === undefined) return post(from, to, message)
-      const copy = structuredClone(message)
+      const copy = sentCopy(message)
       return held.push(() => post(from, to, copy)) > 0
     }
   }

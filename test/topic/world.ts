@@ -23,6 +23,7 @@ import { VirtualTime } from '../peer/virtual-time.ts'
 import { ampleMemory } from '../partition/memory.ts'
 import { SetHeap } from './set-heap.ts'
 import { countingMetrics } from '../session/counting-metrics.ts'
+import { sentCopy } from './sent-copy.ts'
 
 export const partitions = 4
 
@@ -99,7 +100,7 @@ export class World {
     if (waiting !== undefined)
       this.waiting.set(`${from} ${to}`, waiting + JSON.stringify(message).length)
     // What travels between nodes is plain data: a copy shows that nothing is shared.
-    const copy = from === to ? message : (structuredClone(message) as TopicMessage)
+    const copy = from === to ? message : sentCopy(message)
     const [sender, taker] = [this.nodes[from - 1], this.nodes[to - 1]]
     const arrive = this.#joining.send(`${from} ${to}`, copy, (arrived) => {
       if (taker?.up === true && sender?.isDead !== true) taker.topics.receive(from, arrived)
