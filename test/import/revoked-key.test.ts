@@ -36,6 +36,13 @@ test('an import that goes on without its key says what may be there twice', asyn
   expect(await run('ben')).not.toMatch(/twice/)
 })
 
+test('an import whose key is refused says how to go on', async () => {
+  const refusal = new ApiRefused({ status: 401, error: 'auth-failed' })
+  vi.spyOn(ImportProgress.prototype, 'knowMessage').mockRejectedValueOnce(refusal)
+  await expect(run('eve')).rejects.toThrow('Run the command again')
+  await run('eve')
+})
+
 /** Ends a run at the message with this number: before it is sent, or before its answer comes. */
 const endingAt = (seq: number, isStored: boolean) => (calls: ApiCalls) => {
   let sent = 0

@@ -95,12 +95,14 @@ export const importCommand: CommandModule<object, ImportArguments> = {
   handler: async ({ archive: path, json, ...said }) => {
     const folder = resolve(said.progress ?? `${path.replace(/\/+$/, '')}.import`)
     const { ArchiveUnusable } = await import('../../import/archive.ts')
-    const { ApiUnanswered } = await import('../../import/api-calls.ts')
+    const { ApiUnanswered, isKeyRefused } = await import('../../import/api-calls.ts')
     try {
       if (said['dry-run']) await tell(path, `${folder}.dry-run`, json)
       else await bring({ ...said, path, folder, json })
     } catch (error) {
       if (error instanceof ArchiveUnusable) throw new CommandFailed('failed', error.message)
+      if (isKeyRefused(error))
+        throw new CommandFailed('failed', 'its app key was revoked. Run the command again to go on')
       if (error instanceof ApiUnanswered) {
         const cure = 'Look at the nodes with flotilla doctor, and at the address of their API'
         throw new CommandFailed('unreachable', `${error.message}. ${cure}`)
