@@ -110,6 +110,8 @@ export class Reclaim {
     for (const slot of this.#slots.values()) {
       const pinned = slot.positions.pinned(segment, maxAgainBytes)
       if (pinned === null) continue
+      // Its positions are out of date until that record is on disk. Each attempt would fail, and queue the other groups once more.
+      if (slot.replacing.some((from) => from <= pinned.to)) return
       // What is not committed cannot be cut, for as long as its group has no majority.
       if (pinned.to <= slot.log.commit) room -= pinned.bytes
       if (room < 0 || pinned.bytes > maxAgainBytes) return
