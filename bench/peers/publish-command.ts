@@ -1,5 +1,7 @@
 import type { CommandModule } from 'yargs'
 import { say } from '../../src/cli/output.ts'
+import { textKinds } from '../load/texts.ts'
+import type { TextKind } from '../load/texts.ts'
 import { checked, commonFlags, mostPublishes, systemsOf } from './arguments.ts'
 import type { CommonArguments } from './arguments.ts'
 import type { TableWords } from './comparison-table.ts'
@@ -61,7 +63,7 @@ export function measurePublish(
 
 export const publishCommand: CommandModule<
   object,
-  CommonArguments & { inflight: string; clients: number; together: boolean }
+  CommonArguments & { inflight: string; clients: number; text: TextKind; together: boolean }
 > = {
   command: 'publish',
   describe: 'acknowledged publishes a second, and how long an acknowledgement takes',
@@ -80,6 +82,12 @@ export const publishCommand: CommandModule<
         requiresArg: true,
         describe: 'connections, spread over the nodes; with as many in flight each has one',
       },
+      text: {
+        choices: textKinds,
+        default: 'letters',
+        requiresArg: true,
+        describe: 'what bodies are made of: letters repeat, the others are like a language',
+      },
       together: {
         type: 'boolean',
         default: false,
@@ -96,6 +104,7 @@ export const publishCommand: CommandModule<
       load: {
         seconds: checked('seconds', argv.seconds),
         size: checked('size', argv.size),
+        text: argv.text,
         mostPublishes,
       },
       tmp: argv.tmp,

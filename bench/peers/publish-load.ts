@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { Latencies } from '../load/latencies.ts'
-import { payload } from '../load/payload.ts'
+import { bodiesOf } from '../load/texts.ts'
+import type { TextKind } from '../load/texts.ts'
 import { within } from '../deadline.ts'
 import { loadFigures } from './load-figures.ts'
 import type { LoadFigures } from './load-figures.ts'
@@ -11,6 +12,8 @@ export interface PublishLoad {
   readonly inflight: number
   readonly seconds: number
   readonly size: number
+  /** `letters` if missing. */
+  readonly text?: TextKind
   /** The load ends after so many publishes even when there is time left. */
   readonly mostPublishes: number
 }
@@ -37,6 +40,7 @@ export async function publishLoad(
   const used =
     load.inflight < connections.length ? connections.slice(0, load.inflight) : connections
   const latencies = new Latencies()
+  const body = bodiesOf(load.text ?? 'letters', load.size)
   let errors = 0
   let sent = 0
   const before = sampleMachine(system.pids())
@@ -45,7 +49,7 @@ export async function publishLoad(
     while (sent < load.mostPublishes && performance.now() < endMs) {
       const began = performance.now()
       try {
-        await connection.publish(payload(sent++, load.size))
+        await connection.publish(body(sent++))
         latencies.add(performance.now() - began)
       } catch {
         errors++ // the row tells how many
