@@ -1,7 +1,7 @@
 import { assert } from '../assert.ts'
 import { userIdBytes, userIdFromBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { knowRow, numberKey, rowVersion } from './row-bytes.ts'
+import { knowRow, numberKey, rowVersion, writtenRow } from './row-bytes.ts'
 
 /** A message as it is stored. `head` and `content` are JSON text and are never parsed here. */
 export interface StoredMessage {
@@ -26,7 +26,10 @@ export interface StoredMessage {
  * Content runs to the end. Numbers are big-endian, text is UTF-8.
  */
 const flag = { from: 1, head: 2, producer: 4, noecho: 8 } as const
-const fixedBytes = 16
+/** All but the three texts. */
+const maxFixedBytes = 31
+/** UTF-8 of one UTF-16 unit. */
+const maxCharBytes = 3
 const shortText = 48
 
 const encoder = new TextEncoder()
@@ -37,36 +40,28 @@ export function messageKey(seq: number): Uint8Array {
   return numberKey(seq)
 }
 
-export function encodeMessage(message: StoredMessage): Uint8Array {
-  const sender = message.from === '' ? null : userIdBytes(message.from)
-  const bytes = new Uint8Array(maxMessageBytes(message))
-  return bytes.slice(0, writeMessage(bytes, 0, message, sender))
+/** The result may be a part of a slab (`rowMemory`). `sender`: the id of `from` as bytes, which a caller with many messages encodes once. */
+export function encodeMessage(message: StoredMessage, sender = senderOf(message)): Uint8Array {
+  const { head, content, producer = '' } = message
+  const chars = (head?.length ?? 0) + producer.length + content.length
+  return writtenRow(maxFixedBytes + maxCharBytes * chars, (bytes, at) =>
+    writeMessage(bytes, at, message, sender),
+  )
 }
 
-/** Upper bound of the encoded size. */
-export function maxMessageBytes(message: StoredMessage): number {
-  const ids = message.producer === undefined ? 0 : 11 + 3 * message.producer.length
-  return fixedBytes + 4 + ids + 3 * ((message.head?.length ?? 0) + message.content.length)
+/** Null if the system wrote it. */
+export function senderOf({ from }: StoredMessage): Uint8Array | null {
+  return from === '' ? null : userIdBytes(from)
 }
 
-/** The usual size: text in ASCII. */
-export function likelyMessageBytes(message: StoredMessage): number {
-  const ids = message.producer === undefined ? 0 : 11 + message.producer.length
-  return fixedBytes + 4 + ids + (message.head?.length ?? 0) + message.content.length
-}
-
-/**
- * Writes at `at` and returns the end. Returns -1 if it does not fit; ignore the bytes there then.
- * `sender`: the id of `from` as bytes, which a caller with many messages encodes once.
- */
-export function writeMessage(
+/** Writes at `at`, where there is enough room, and returns the end. */
+function writeMessage(
   bytes: Uint8Array,
   at: number,
   message: StoredMessage,
   sender: Uint8Array | null,
 ): number {
   const { head, content, producer, ts } = message
-  if (at + fixedBytes + 4 > bytes.length) return -1
   bytes[at] = rowVersion
   bytes[at + 1] =
     (sender === null ? 0 : flag.from) |
@@ -82,13 +77,11 @@ export function writeMessage(
   if (head !== null) {
     const from = end + 4
     end = writeText(bytes, from, head)
-    if (end < 0) return -1
     writeWord(bytes, from - 4, end - from)
   }
   if (producer !== undefined) {
     const from = end + 1
     end = writeText(bytes, from, producer)
-    if (end < 0 || end + 10 > bytes.length) return -1
     assert(end - from < 256, 'CHAT-6', { producer })
     bytes[from - 1] = end - from
     writeTime(bytes, end, message.n ?? 0)
@@ -147,10 +140,9 @@ export function messageFacts(
   return { from, ts, n: readTime(value, at), hash: readWord(value, at + 6) }
 }
 
-/** Returns the end, or -1 if it does not fit. Short ASCII text is copied by hand, because a call into the encoder takes longer. */
+/** Needs room for three bytes a character, and returns the end. Short ASCII text is copied by hand, because a call into the encoder takes longer. */
 export function writeText(bytes: Uint8Array, at: number, text: string): number {
   const length = text.length
-  if (at + length > bytes.length) return -1
   if (length <= shortText) {
     let i = 0
     for (; i < length; i++) {
@@ -160,8 +152,7 @@ export function writeText(bytes: Uint8Array, at: number, text: string): number {
     }
     if (i === length) return at + length
   }
-  const { read, written } = encoder.encodeInto(text, bytes.subarray(at))
-  return read === length ? at + written : -1
+  return at + encoder.encodeInto(text, bytes.subarray(at)).written
 }
 
 function writeTime(bytes: Uint8Array, at: number, value: number): void {

@@ -14,7 +14,6 @@ class Page {
   n0: number
   readonly seqs: number[] = []
   readonly hashes: number[] = []
-  dirty = false
 
   constructor(number: number, n0: number) {
     this.number = number
@@ -41,6 +40,8 @@ const gap: Verdict = { kind: 'gap' }
 export class ProducerWindow {
   readonly pages: Page[] = []
   last = 0
+  /** So many pages at the end have changed since they were taken. */
+  #changed = 0
 
   /** The seq of the last publish. It orders producers by their last use. */
   get lastSeq(): number {
@@ -81,6 +82,7 @@ export class ProducerWindow {
     if (page === undefined || page.number !== number) {
       page = new Page(number, n)
       this.pages.push(page)
+      this.#changed++
       this.#dropOld(number)
     }
     while (page.n0 + page.seqs.length < n) {
@@ -89,8 +91,15 @@ export class ProducerWindow {
     }
     page.seqs.push(seq)
     page.hashes.push(hash)
-    page.dirty = true
+    this.#changed ||= 1
     this.last = n
+  }
+
+  /** The pages whose rows must be written. */
+  takeChanged(): Page[] {
+    const from = Math.max(0, this.pages.length - this.#changed)
+    this.#changed = 0
+    return this.pages.slice(from)
   }
 
   /** Takes a page that was read from its row. Pages come in any order. */

@@ -119,9 +119,7 @@ export class Producers {
     for (const key of this.#gone) to.push({ table, key, value: null })
     for (const producer of this.#dirty) {
       producer.dirty = false
-      for (const page of producer.window.pages) {
-        if (!page.dirty) continue
-        page.dirty = false
+      for (const page of producer.window.takeChanged()) {
         to.push({
           table,
           key: producer.key(pageSlot(page.number)),

@@ -11,15 +11,37 @@ export const rowVersion = 1
 const inHeapBytes = 64
 const slabBytes = 32 * 1024
 let slab = new ArrayBuffer(0)
+let slabView = new Uint8Array(slab)
 let taken = 0
 
-/** Zeroes, for rows that are about to be copied into an entry. Whoever keeps them may keep a whole slab. */
-export function rowMemory(size: number): Uint8Array {
+/** Memory for rows that are about to be copied into an entry. Whoever keeps them may keep a whole slab. */
+function rowMemory(size: number): Uint8Array {
   if (size <= inHeapBytes || size > slabBytes / 4) return new Uint8Array(size)
-  if (taken + size > slab.byteLength) {
-    slab = new ArrayBuffer(slabBytes)
-    taken = 0
+  makeRoom(size)
+  return take(size)
+}
+
+/** The same for a row whose size shows when it is written. `write` has room for `maxBytes` from `at` on, and returns its end. */
+export function writtenRow(
+  maxBytes: number,
+  write: (bytes: Uint8Array, at: number) => number,
+): Uint8Array {
+  if (maxBytes > slabBytes / 2) {
+    const own = new Uint8Array(maxBytes)
+    return own.subarray(0, write(own, 0))
   }
+  makeRoom(maxBytes)
+  return take(write(slabView, taken) - taken)
+}
+
+function makeRoom(size: number): void {
+  if (taken + size <= slabView.length) return
+  slab = new ArrayBuffer(slabBytes)
+  slabView = new Uint8Array(slab)
+  taken = 0
+}
+
+function take(size: number): Uint8Array {
   taken += size
   return new Uint8Array(slab, taken - size, size)
 }
