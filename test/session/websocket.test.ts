@@ -82,7 +82,8 @@ const odd = fc.record({
 })
 
 test('whatever frames come, and however they are cut, a client is heard as ws alone would hear it', async () => {
-  const frames = fc.array(fc.tuple(fc.oneof(usual, odd), fc.option(fc.nat(9), { freq: 2 })))
+  const cut = fc.oneof(fc.nat(9), fc.nat(160)) // about a header, or anywhere
+  const frames = fc.array(fc.tuple(fc.oneof(usual, odd), fc.option(cut, { freq: 2 })))
   const property = fc.asyncProperty(frames, async (sent) => {
     const bytes = Buffer.concat(sent.map(([frame]) => framed(frame)))
     let end = 0
