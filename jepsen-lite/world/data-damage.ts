@@ -10,6 +10,8 @@ import {
 } from 'node:fs'
 import { basename, join, relative } from 'node:path'
 import type { Random } from '../../src/ports.ts'
+import { align, frameHeadBytes, frameMagic, readFrameHead } from '../../src/store/frame.ts'
+import { readSegmentHead } from '../../src/store/segment.ts'
 import { filesBelow } from './power-loss.ts'
 import type { DamageKind } from './world.ts'
 
@@ -69,11 +71,22 @@ export function setAside(folder: string): string[] {
     })
 }
 
-/** Up to the last byte that is not zero: files may be allocated ahead. */
+/** Up to the last byte that is not zero: files may be allocated ahead. Frames of the segment that had the file before do not count. */
 export function writtenBytes(path: string): number {
   if (statSync(path).size === 0) return 0
   const bytes = readFileSync(path)
-  let end = bytes.length
+  let end = endOfFrames(bytes)
   while (end > 0 && bytes[end - 1] === 0) end--
   return end
+}
+
+/** Where the last frame of a segment ends, also behind damage. Of any other file: its length. */
+function endOfFrames(bytes: Buffer): number {
+  const head = readSegmentHead(bytes)
+  if (typeof head === 'string') return bytes.length
+  for (let at = bytes.lastIndexOf(frameMagic); at > 0; at = bytes.lastIndexOf(frameMagic, at - 1)) {
+    const frame = readFrameHead(bytes, at, head.number, head.incarnation)
+    if (frame !== null) return Math.min(align(at + frameHeadBytes + frame.bodyBytes), bytes.length)
+  }
+  return bytes.length
 }

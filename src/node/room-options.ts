@@ -9,7 +9,7 @@ import { readKnownMembers } from '../placement/known-members.ts'
 import { defaultSessionOptions, maxTagLength, minTagLength } from '../session/session-options.ts'
 import type { SessionOptions } from '../session/session-options.ts'
 import type { LevelStoreOptions } from '../store/level-store.ts'
-import type { SegmentedLogOptions } from '../store/segmented-log.ts'
+import type { SegmentedLogOptions } from '../store/log-options.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { NodeDeps } from './running-node.ts'
 import { readTurnSecret } from './settings-files.ts'
@@ -46,6 +46,7 @@ export function logOptions(
     hasBegun: readKnownMembers(self.data) !== null,
     metrics: deps.metrics,
     space: deps.space,
+    timers: deps.timers,
     segmentBytes: options['log-segment-bytes'],
     memoryBytes: deps.shares.logBytes,
   }

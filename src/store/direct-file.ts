@@ -31,7 +31,7 @@ export class WriteMemory {
 }
 
 /**
- * A file of zeroes that is filled from its start, past the cache of the kernel (O_DIRECT), with writes that sync themselves
+ * An allocated file that is filled from its start, past the cache of the kernel (O_DIRECT), with writes that sync themselves
  * (O_DSYNC). Hardly anything of a log is read again, so to cache it only takes time, and the memory of what is read.
  */
 export class DirectFile implements DiskFile {
@@ -80,6 +80,10 @@ export class DirectFile implements DiskFile {
       at += bytesRead
     }
     return memory.subarray(position - start, Math.min(at, position - start + length))
+  }
+
+  rewind(): void {
+    this.#end = 0
   }
 
   async close(): Promise<void> {

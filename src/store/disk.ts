@@ -11,6 +11,8 @@ export interface DiskFile {
   sync(done: Done): void
   /** Reads up to `length` bytes, fewer at the end of the file. */
   read(position: number, length: number): Promise<Buffer>
+  /** The file of a segment is written from its start again. Missing: it need not know. */
+  rewind?(): void
   close(): Promise<void>
 }
 

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib'
 import type { Incarnation } from './segment.ts'
 
 /**
- * A frame is what one write holds: a head, then records. The head says where the frame is, and how
+ * A frame is what one write holds: a head, records, and a seal. The head says where the frame is, and how
  * much of the segment was on disk when it was written. That tells a torn tail from damage. If there
  * are broken bytes at p, and behind them a whole frame that was written when p was already on disk,
  * then the bytes at p had been acknowledged.
@@ -32,6 +32,20 @@ export const frameAlign = 8
 
 export function align(offset: number): number {
   return Math.ceil(offset / frameAlign) * frameAlign
+}
+
+/** A seal stands where versions up to 0.3.37 skip to the next multiple of {@link frameAlign}, so they read such frames, too. */
+export const sealBytes = 4
+
+/**
+ * The seal of the frame at `at`, whose records are whole and reach to `end`: their checksums and that of the head, folded into one
+ * (FxHash). In a file that is used again, a torn frame may go on with whole records of an old one. Only the seal tells (STORE-12).
+ */
+export function sealOf(view: DataView, at: number, end: number): number {
+  let seal = view.getInt32(at + 4, true)
+  for (let record = at + frameHeadBytes; record < end; record += view.getUint32(record, true))
+    seal = Math.imul(((seal << 5) | (seal >>> 27)) ^ view.getInt32(record + 4, true), 0x9e37_79b9)
+  return seal
 }
 
 export function writeFrameHead(head: FrameHead, to: Buffer, at: number): void {

@@ -3,7 +3,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { Counter, Gauge, Histogram, Metrics } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import { confsFrom, withConf } from './conf-history.ts'
-import { frameHeadBytes, writeFrameHead } from './frame.ts'
+import { frameHeadBytes, sealBytes, sealOf, writeFrameHead } from './frame.ts'
 import type { GroupState } from './group-log.ts'
 import { LogBroken } from './log.ts'
 import type { Position } from './position-index.ts'
@@ -247,16 +247,18 @@ export class LogWriter {
       at = writeRecord(job.record, this.#buffer, this.#view, at)
       this.#advance(job.record)
     }
-    return this.#seal(this.#buffer.subarray(0, bytes), at, segment, offset)
+    return this.#seal(this.#buffer.subarray(0, bytes), this.#view, at, segment, offset)
   }
 
-  /** Gives a frame whose records end at `end` its filler and its head. */
-  #seal(frame: Buffer, end: number, segment: number, offset: number): Buffer {
-    writeFiller(frame, end, frame.length)
-    const bodyBytes = frame.length - frameHeadBytes
+  /** Gives a frame whose records end at `end` its filler, its head and its seal. `view`: of `frame`. */
+  #seal(frame: Buffer, view: DataView, end: number, segment: number, offset: number): Buffer {
+    const sealAt = frame.length - sealBytes
+    writeFiller(frame, end, sealAt)
+    const bodyBytes = sealAt - frameHeadBytes
     const sequence = this.#sequence++
     const incarnation = this.#incarnation
     writeFrameHead({ sequence, bodyBytes, offset, durable: offset, segment, incarnation }, frame, 0)
+    view.setInt32(sealAt, sealOf(view, 0, sealAt), true)
     return frame
   }
 
@@ -269,7 +271,7 @@ export class LogWriter {
       const view = new DataView(frame.buffer)
       let at = frameHeadBytes
       for (const record of records) at = writeRecord(record, frame, view, at)
-      return this.#seal(frame, at, segment, offset)
+      return this.#seal(frame, view, at, segment, offset)
     })
     this.#meters.segments.add()
     this.#rolled()

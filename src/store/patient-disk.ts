@@ -98,6 +98,10 @@ class PatientFile implements DiskFile {
     return this.#file.read(position, length)
   }
 
+  rewind(): void {
+    this.#file.rewind?.()
+  }
+
   close(): Promise<void> {
     return this.#file.close()
   }

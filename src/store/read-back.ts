@@ -4,6 +4,7 @@ import { LogBroken } from './log.ts'
 import type { LogSlot } from './log-slot.ts'
 import type { Located, Position } from './position-index.ts'
 import { readRecord, viewOf } from './record.ts'
+import type { LogRecord } from './record.ts'
 import type { Segment } from './segment.ts'
 import type { SegmentChain } from './segment-chain.ts'
 
@@ -105,7 +106,7 @@ async function readAll({ file }: Segment, wanted: readonly Wanted[]): Promise<vo
     const view = viewOf(await file.read(offset, endOf(span.at(-1) as Wanted) - offset))
     for (const it of span) {
       const record = readRecord(view, it.offset - offset, view.byteLength)?.record
-      if (record?.group !== it.group) {
+      if (record === undefined || !isWanted(record, it)) {
         throw new LogBroken(`checksum mismatch in segment ${it.segment} at ${it.offset}`)
       }
       for (const entry of record.entries) {
@@ -115,6 +116,12 @@ async function readAll({ file }: Segment, wanted: readonly Wanted[]): Promise<vo
     }
     first += span.length
   }
+}
+
+/** A disk that has lost a write may return a whole record of the segment that had the file before. */
+function isWanted({ group, entries }: LogRecord, wanted: Wanted): boolean {
+  const first = entries[0]?.index ?? Infinity
+  return group === wanted.group && first <= wanted.from && wanted.to < first + entries.length
 }
 
 /** The record at `first`, and those that follow it closely. */

@@ -2,7 +2,15 @@ import { sometimes } from '../assert.ts'
 import { refuseNewer } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Disk } from './disk.ts'
-import { align, frameAlign, frameHeadBytes, frameMagic, readFrameHead } from './frame.ts'
+import {
+  align,
+  frameAlign,
+  frameHeadBytes,
+  frameMagic,
+  readFrameHead,
+  sealBytes,
+  sealOf,
+} from './frame.ts'
 import type { Mark } from './high-water.ts'
 import { LogDamaged } from './log.ts'
 import type { LogSlot, MemoryBound } from './log-slot.ts'
@@ -64,7 +72,7 @@ export async function recover(
     const next: SegmentHead | null =
       number === undefined ? null : await readHead(disk, number, incarnation)
     const previousEnd = next?.previousEnd ?? null
-    // What is behind the end is only zeroes, mostly many. In the last one the end is found by reading.
+    // What is behind the end is zeroes or old frames, mostly many. In the last one the end is found by reading.
     const bytes = await disk.read(segmentName(head.number), previousEnd ?? undefined)
     const scan = { bytes, view: viewOf(bytes), head, incarnation }
     const read = readFrames(scan, replay, sequence, previousEnd)
@@ -89,7 +97,7 @@ export async function recover(
 
 async function findSegments(disk: Disk): Promise<number[]> {
   const names = await disk.list()
-  // A segment that was being made when the process died. Nothing in it was acknowledged.
+  // The file for the next segment, and spare ones. Nothing in them counts.
   for (const name of names) if (name.endsWith('.seg.new')) await disk.remove(name)
   const numbers = names.map(segmentNumber).filter((number) => number !== null)
   numbers.sort((a, b) => a - b)
@@ -172,7 +180,11 @@ function readFrame(
     records.push({ record: found.record, offset, bytes: found.bytes })
     offset += found.bytes
   }
-  return { records, end: align(end) }
+  return head.isSealed && !hasSeal(view, at, end) ? null : { records, end: align(end) }
+}
+
+function hasSeal(view: DataView, at: number, end: number): boolean {
+  return end + sealBytes <= view.byteLength && view.getInt32(end, true) === sealOf(view, at, end)
 }
 
 /**
@@ -202,7 +214,7 @@ function refuseDamage(
     from = found + 1
   }
   sometimes(
-    bytes.subarray(at, at + frameAlign).some((byte) => byte !== 0),
+    readFrameHead(bytes, at, head.number, incarnation) !== null,
     'store: a torn tail was cut',
   )
 }

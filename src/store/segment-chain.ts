@@ -1,10 +1,12 @@
-import { assert } from '../assert.ts'
+import { assert, sometimes } from '../assert.ts'
 import { isDiskFailure, isOutOfDescriptors } from '../errors.ts'
-import type { Disk, DiskFile, Done } from './disk.ts'
+import type { Disk, Done } from './disk.ts'
 import { writeSynced } from './disk.ts'
+import { sealBytes } from './frame.ts'
 import { fillerBytes } from './record.ts'
 import type { Incarnation, Segment } from './segment.ts'
 import { segmentHeadBytes, segmentName, writeSegmentHead } from './segment.ts'
+import type { NextFile, SpareSegments } from './spare-segments.ts'
 
 /**
  * Size of the first segment of a run, bytes: a node cannot start before the disk has taken all of it.
@@ -20,15 +22,18 @@ export type FirstFrame = (segment: number, offset: number) => Buffer
 
 /**
  * The segments of a log, oldest first. The last one is written to. When it is half full, the next
- * one is allocated in the background, at a rate that leaves the disk to the log, and under a name that recovery ignores. It gets its real name
- * when its head and first frame are on disk.
+ * one gets a file: a spare one, or one that is allocated in the background, at a rate that leaves the disk to the log. The file gets
+ * its real name when its head and first frame are on disk.
  */
 export class SegmentChain {
   readonly #disk: Disk
   readonly #incarnation: Incarnation
   readonly #segmentBytes: number
   readonly #segments: Segment[]
-  #next: Promise<DiskFile | null> | null = null
+  readonly #spares: SpareSegments | undefined
+  /** Those that this run has made, and whose files have exactly the configured size. */
+  readonly #reusable = new WeakSet<Segment>()
+  #next: Promise<NextFile | null> | null = null
   /** The disk has failed to allocate `#next`. */
   #failure: Error | null = null
   /** Somebody waits for `#next`. */
@@ -36,9 +41,18 @@ export class SegmentChain {
   /** Size of the segment that is written to, bytes. 0 before the first `roll`. */
   #size = 0
   #offset = 0
+  /** Behind `#offset` lie the frames of an earlier segment. */
+  #hasOldRest = false
 
-  /** `segments`: those of earlier runs. Call `roll` before you write. */
-  constructor(disk: Disk, incarnation: Incarnation, segmentBytes: number, segments: Segment[]) {
+  /** `segments`: those of earlier runs. Without `spares` no file is used twice. Call `roll` before you write. */
+  constructor(
+    disk: Disk,
+    incarnation: Incarnation,
+    segmentBytes: number,
+    segments: Segment[],
+    spares?: SpareSegments,
+  ) {
+    this.#spares = spares
     this.#disk = disk
     this.#incarnation = incarnation
     this.#segmentBytes = segmentBytes
@@ -76,14 +90,15 @@ export class SegmentChain {
     return this.#offset + bytes <= this.#size
   }
 
-  /** The size of a frame of `bytes` at `offset` with its filler: it ends with a sector, so no later write touches it (STORE-9). */
+  /** The size of a frame of `bytes` at `offset` with its filler and seal: it ends with a sector, so no later write touches it (STORE-9). */
   filled(offset: number, bytes: number): number {
-    return bytes + fillerBytes(offset + bytes, this.#disk.sectorBytes)
+    return bytes + sealBytes + fillerBytes(offset + bytes + sealBytes, this.#disk.sectorBytes)
   }
 
   /** Writes `bytes` behind the last frame, and syncs. */
   append(bytes: Uint8Array, done: Done): void {
     const { file } = this.current
+    if (!this.fits(bytes.length)) this.#reusable.delete(this.current)
     file.write(bytes, this.#offset, (error) => {
       if (error !== null) return done(error)
       file.sync((failed) => {
@@ -99,31 +114,49 @@ export class SegmentChain {
     const number = this.#segments.length === 0 ? 1 : this.current.number + 1
     const size = this.#nextSize
     this.#hurry.abort()
-    const file = (await this.#next) ?? (await this.#allocate(number))
+    await this.#zeroOldRest()
+    const { name, file, isUsed } = (await this.#next) ?? (await this.#fileFor(number))
     this.#next = null
+    const { allocated = size } = file
     const head = writeSegmentHead({
       number,
       previousEnd,
       firstSequence,
       incarnation: this.#incarnation,
-      size: file.allocated ?? size,
+      size: allocated,
+      isSealed: true,
     })
     const frame = firstFrame(number, segmentHeadBytes)
     await writeSynced(file, Buffer.concat([head, frame]), 0)
-    await this.#disk.rename(newName(number), segmentName(number))
+    await this.#disk.rename(name, segmentName(number))
     await this.#disk.syncDir()
     this.#segments.push({ number, file, readers: 0 })
     this.#offset = segmentHeadBytes + frame.length
     this.#size = size
+    this.#hasOldRest = isUsed
+    if (allocated === this.#segmentBytes && this.fits(0)) this.#reusable.add(this.current)
+    sometimes(isUsed, 'store: a segment began in the file of an old one')
   }
 
-  /** Deletes the oldest segment. */
+  /** The end of a file may stay unused each time. Texts that were deleted long ago must not last there. */
+  async #zeroOldRest(): Promise<void> {
+    const bytes = this.#size - this.#offset
+    if (this.#hasOldRest && bytes > 0)
+      await writeSynced(this.current.file, Buffer.alloc(bytes), this.#offset)
+  }
+
+  /** Takes the oldest segment out of the log. Its file becomes a spare one, or is deleted. */
   async removeOldest(): Promise<void> {
     const { number, readers } = this.oldest
     assert(this.#segments.length > 1 && readers === 0, 'STORE-4', { number, readers })
     const oldest = this.#segments.shift() as Segment
+    if (this.#reusable.has(oldest) && this.#spares?.hasRoom === true) {
+      await this.#disk.rename(segmentName(number), newName(number))
+      await this.#disk.syncDir()
+      return this.#spares.add(newName(number), oldest.file)
+    }
     await oldest.file.close()
-    await this.#disk.remove(segmentName(oldest.number))
+    await this.#disk.remove(segmentName(number))
     await this.#disk.syncDir()
   }
 
@@ -131,10 +164,8 @@ export class SegmentChain {
     const next = this.#next
     this.#next = null
     this.#hurry.abort()
-    if (next !== null) {
-      const file = await next.catch(() => null)
-      await file?.close()
-    }
+    await this.#spares?.close()
+    await (await next?.catch(() => null))?.file.close()
     for (const { file } of this.#segments) await file.close()
   }
 
@@ -145,7 +176,7 @@ export class SegmentChain {
   #prepare(): void {
     if (this.#next !== null) return
     this.#hurry = new AbortController()
-    this.#next = this.#allocate(this.current.number + 1).catch((error: unknown) => {
+    this.#next = this.#fileFor(this.current.number + 1).catch((error: unknown) => {
       if (isOutOfDescriptors(error)) return null
       throw error
     })
@@ -154,8 +185,12 @@ export class SegmentChain {
     })
   }
 
-  #allocate(number: number): Promise<DiskFile> {
-    return this.#disk.create(newName(number), this.#nextSize, this.#hurry.signal)
+  async #fileFor(number: number): Promise<NextFile> {
+    const spare = this.#spares?.take()
+    if (spare) return spare
+    const name = newName(number)
+    const file = await this.#disk.create(name, this.#nextSize, this.#hurry.signal)
+    return { name, file, isUsed: false }
   }
 
   get #nextSize(): number {

@@ -23,6 +23,8 @@ export interface SegmentHead {
   readonly incarnation: Incarnation
   /** The file had at least so many bytes on disk when it got its name. A shorter one was cut. 0: an older version made it. */
   readonly size: number
+  /** Each of its frames ends with a seal (frame.ts). False: a version up to 0.3.37 made it. */
+  readonly isSealed: boolean
 }
 
 /** A segment that is open. */
@@ -35,7 +37,7 @@ export interface Segment {
 
 /*
  * Layout of a head: magic(8) crc32:u32 version:u32 number:u32 previousEnd:u32 firstSequence:f64
- * incarnation(8) size:u32, then zeroes up to 64 bytes. The crc is over everything behind it.
+ * incarnation(8) size:u32 isSealed:u8, then zeroes up to 64 bytes. The crc is over everything behind it.
  */
 export const segmentHeadBytes = 64
 const magic = Buffer.from('FLOTLOG\n', 'latin1')
@@ -58,6 +60,7 @@ export function writeSegmentHead(head: SegmentHead): Buffer {
   bytes.writeDoubleLE(head.firstSequence, 24)
   head.incarnation.copy(bytes, 32)
   bytes.writeUInt32LE(head.size, 40)
+  bytes[44] = Number(head.isSealed)
   bytes.writeUInt32LE(crc32(bytes.subarray(12)), 8)
   return bytes
 }
@@ -81,5 +84,6 @@ export function readSegmentHead(bytes: Buffer): SegmentHead | 'bad' | 'version' 
     firstSequence: bytes.readDoubleLE(24),
     incarnation: Buffer.from(bytes.subarray(32, 32 + incarnationBytes)),
     size: bytes.readUInt32LE(40),
+    isSealed: bytes[44] === 1,
   }
 }

@@ -1,16 +1,16 @@
 import { assert } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
-import type { Counter, Gauge, Metrics } from '../ports.ts'
+import type { Counter, Gauge } from '../ports.ts'
 import type { Entry, Index, Term } from '../raft/entry.ts'
 import type { Disk } from './disk.ts'
 import { closeAll, type Closable } from './close-all.ts'
 import { synced } from './disk.ts'
 import { unwatchedSpace } from './free-space.ts'
-import type { FreeSpace } from './free-space.ts'
 import type { GroupLog } from './group-log.ts'
 import { ceilingFor, openHighWater, type HighWater } from './high-water.ts'
 import type { Log, LogStats, Step } from './log.ts'
 import { LogBroken } from './log.ts'
+import type { SegmentedLogOptions } from './log-options.ts'
 import type { LogSlot, MemoryBound } from './log-slot.ts'
 import { boundMemory, evict, newSlot, statesOf } from './log-slot.ts'
 import { LogWriter } from './log-writer.ts'
@@ -23,30 +23,7 @@ import type { LogRecord } from './record.ts'
 import { recover } from './recovery.ts'
 import { segmentName, type Segment } from './segment.ts'
 import { SegmentChain } from './segment-chain.ts'
-
-export interface SegmentedLogOptions {
-  /** Called once, at the first error of a write. The process must end; no `done` runs any more. */
-  readonly onFatal: (error: Error) => void
-  readonly metrics: Metrics
-  /** True if there must be a log: an empty folder is damage then, and not a new log. False if missing. */
-  readonly hasBegun?: boolean
-  /** Where writes wait while the disk is full. Missing: a full disk is an error like any other. */
-  readonly space?: FreeSpace
-  /** Size of a segment, bytes. 16 MiB if missing. */
-  readonly segmentBytes?: number
-  /**
-   * Bytes of entries in memory, of all groups together. 128 MiB if missing. Above: old entries are
-   * read back from disk.
-   */
-  readonly memoryBytes?: number
-  /** Bytes of entries that each group may keep in memory in any case. 256 KiB if missing. */
-  readonly groupFloorBytes?: number
-  /**
-   * With more segments than this, the entries in the oldest one are written again at the end. 8 if
-   * missing.
-   */
-  readonly maxSegments?: number
-}
+import { SpareSegments } from './spare-segments.ts'
 
 const mebibyte = 1024 * 1024
 const defaultSegmentBytes = 16 * mebibyte
@@ -91,7 +68,7 @@ export class SegmentedLog implements Log {
     await disk.lock()
     const opened: Closable[] = []
     try {
-      return await SegmentedLog.#open(disk, options, opened)
+      return await SegmentedLog.#open(disk, { ...options, onFatal: once(options.onFatal) }, opened)
     } catch (error) {
       // The node may set damaged segments aside, and open the log again.
       await Promise.allSettled(opened.map((it) => it.close()))
@@ -116,7 +93,13 @@ export class SegmentedLog implements Log {
     const found = await recover(disk, incarnation, highWater.mark, bound)
     const segments: Segment[] = []
     const segmentBytes = options.segmentBytes ?? defaultSegmentBytes
-    const chain = new SegmentChain(disk, incarnation, segmentBytes, segments)
+    const chain = new SegmentChain(
+      disk,
+      incarnation,
+      segmentBytes,
+      segments,
+      sparesOf(disk, options),
+    )
     opened.push(chain)
     for (const number of found.segments) {
       segments.push({ number, file: await disk.open(segmentName(number)), readers: 0 })
@@ -149,7 +132,7 @@ export class SegmentedLog implements Log {
     this.#bound = deps.bound
     this.#segmentBytes = deps.segmentBytes
     this.#slots = found.slots
-    this.#fatal = once(options.onFatal)
+    this.#fatal = options.onFatal
     for (const { log } of found.slots.values()) this.#memoryBytes += log.bytes
     const { metrics } = options
     this.#meters = {
@@ -381,6 +364,12 @@ export class SegmentedLog implements Log {
 }
 
 const nothing = { hardState: null, marker: null, owed: null, confs: [], entries: [] } as const
+
+function sparesOf(disk: Disk, options: SegmentedLogOptions): SpareSegments | undefined {
+  const { timers, metrics, space = unwatchedSpace } = options
+  const onFatal = (cause: unknown): void => options.onFatal(broken(cause))
+  return timers && new SpareSegments({ disk, space, timers, metrics, onFatal })
+}
 
 function broken(cause: unknown): LogBroken {
   return cause instanceof LogBroken ? cause : new LogBroken('the log has failed', { cause })

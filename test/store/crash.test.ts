@@ -7,6 +7,7 @@ import type { Log, Step } from '../../src/store/log.ts'
 import { MemoryLog } from '../../src/store/memory-log.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { conf, nothing, run, state, store, tell } from '../conformance/log.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 import { FaultyDisk } from './faulty-disk.ts'
 
 /*
@@ -102,6 +103,7 @@ function tellAll(log: Log): string {
 
 const options = {
   metrics: noMetrics,
+  timers: new VirtualTime(),
   segmentBytes: 1_500,
   maxSegments: 2,
   memoryBytes: 2_000,
@@ -179,7 +181,11 @@ const found: [Life[]][] = [
 
 test('STORE-3, STORE-8: a loss of power, also after a kill, leaves a prefix of the appends, with all that counted, and a ceiling over their terms', async () => {
   const anyLife = fc.record({
-    moves: fc.array(move, { minLength: 1, maxLength: 60 }),
+    // Only in a long life are the files of segments used again.
+    moves: fc.oneof(
+      { weight: 5, arbitrary: fc.array(move, { minLength: 1, maxLength: 60 }) },
+      { weight: 1, arbitrary: fc.array(move, { minLength: 80, maxLength: 160 }) },
+    ),
     seed: fc.integer(),
     harsh: fc.boolean(),
     killed: fc.boolean(),
@@ -236,6 +242,7 @@ test('STORE-3, STORE-8: a loss of power, also after a kill, leaves a prefix of t
     { numRuns: 700, examples: found },
   )
   expect(marks.get('store: a torn tail was cut') ?? 0).toBeGreaterThan(0)
+  expect(marks.get('store: a segment began in the file of an old one')).toBeGreaterThan(100)
   expect(reclaimed).toBeGreaterThan(0)
   expect(above).toBeGreaterThan(16)
 })

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
-import { frameHeadBytes, frameMagic } from '../../src/store/frame.ts'
+import { frameHeadBytes, frameMagic, sealBytes } from '../../src/store/frame.ts'
 import { LogBroken, LogDamaged } from '../../src/store/log.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { segmentName } from '../../src/store/segment.ts'
@@ -47,7 +47,7 @@ function find(disk: FaultyDisk, text: string): number {
 function endOf(disk: FaultyDisk, text: string): number {
   const { live } = disk.content(segmentName(1))
   const head = live.lastIndexOf(frameMagic, find(disk, text))
-  return head + frameHeadBytes + live.readUInt32LE(head + 12)
+  return head + frameHeadBytes + live.readUInt32LE(head + 12) + sealBytes
 }
 
 const marks = ['high-water', 'high-water-copy']
