@@ -60,7 +60,7 @@ export default defineConfig({
     // For two cores: tests with processes wait for a quarter of their time.
     maxWorkers: 3,
     reporters: ['default'],
-    setupFiles: 'PROPERTY_SEED' in process.env ? ['test/property-seed.ts'] : [],
+    setupFiles: ['test/property-settings.ts'],
     // They run in the order of their names. The long files are in the first, so that no core waits for one of them at the end.
     projects: [
       {

@@ -181,11 +181,7 @@ const found: [Life[]][] = [
 
 test('STORE-3, STORE-8: a loss of power, also after a kill, leaves a prefix of the appends, with all that counted, and a ceiling over their terms', async () => {
   const anyLife = fc.record({
-    // Only in a long life are the files of segments used again.
-    moves: fc.oneof(
-      { weight: 5, arbitrary: fc.array(move, { minLength: 1, maxLength: 60 }) },
-      { weight: 1, arbitrary: fc.array(move, { minLength: 80, maxLength: 160 }) },
-    ),
+    moves: fc.array(move, { minLength: 1, maxLength: 120 }),
     seed: fc.integer(),
     harsh: fc.boolean(),
     killed: fc.boolean(),
