@@ -26,8 +26,9 @@ export interface Rates {
 
 /** Null: the node did not answer both times, or began anew in between. */
 export function ratesOf(name: string, before: Look | undefined, now: Look): Rates | null {
-  const [from, to] = [vitalsOf(name, before), vitalsOf(name, now)]
-  if (from === null || to === null || to.upMs <= from.upMs) return null
+  const node = seenTwice(before, now).find((it) => it.name === name)
+  if (node === undefined) return null
+  const { from, to } = node
   const seconds = (to.upMs - from.upMs) / 1_000
   return {
     stored: (to.stored - from.stored) / seconds,
@@ -41,10 +42,8 @@ export function ratesOf(name: string, before: Look | undefined, now: Look): Rate
 export function waitedBetween(before: Look | undefined, now: Look): Distribution {
   const bounds = now.nodes.find(({ vitals }) => vitals !== null)?.vitals?.requests.bounds ?? []
   const counts = Array.from({ length: bounds.length + 1 }, () => 0)
-  for (const { name, vitals } of now.nodes) {
-    const from = vitalsOf(name, before)
-    if (vitals === null || from === null || vitals.upMs <= from.upMs) continue
-    for (const [i, count] of vitals.requests.counts.entries()) {
+  for (const { from, to } of seenTwice(before, now)) {
+    for (const [i, count] of to.requests.counts.entries()) {
       counts[i]! += count - (from.requests.counts[i] ?? 0)
     }
   }
@@ -164,18 +163,23 @@ export function healthOf(
 /** Nodes may all be ready while no message gets through, as when the hook that decides about messages fails. */
 function failuresBetween(before: Look | undefined, now: Look): string[] {
   let [failed, all] = [0, 0]
-  for (const { name, vitals } of now.nodes) {
-    const from = vitalsOf(name, before)
-    if (vitals === null || from === null || vitals.upMs <= from.upMs) continue
-    const here = (vitals.failed ?? 0) - (from.failed ?? 0)
+  for (const { from, to } of seenTwice(before, now)) {
+    const here = (to.failed ?? 0) - (from.failed ?? 0)
     failed += here
-    all += here + vitals.stored - from.stored
+    all += here + to.stored - from.stored
   }
   return failed > all * maxFailedShare ? [`${failed} of ${all} publishes have just failed`] : []
 }
 
-function vitalsOf(name: string, look: Look | undefined): Vitals | null {
-  return look?.nodes.find((node) => node.name === name)?.vitals ?? null
+/** The nodes that answered both times, and did not begin anew in between. Only their counters can be compared. */
+function seenTwice(
+  before: Look | undefined,
+  now: Look,
+): { name: string; from: Vitals; to: Vitals }[] {
+  return now.nodes.flatMap(({ name, vitals: to }) => {
+    const from = before?.nodes.find((node) => node.name === name)?.vitals
+    return from && to && to.upMs > from.upMs ? [{ name, from, to }] : []
+  })
 }
 
 function leaderOf({ partitions }: RingReport, { partition }: PartitionReport): string | null {
