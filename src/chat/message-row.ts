@@ -41,7 +41,7 @@ export function messageKey(seq: number): Uint8Array {
 }
 
 /** The result may be a part of a slab (`rowMemory`). `sender`: the id of `from` as bytes, which a caller with many messages encodes once. */
-export function encodeMessage(message: StoredMessage, sender = senderOf(message)): Uint8Array {
+export function encodeMessage(message: StoredMessage, sender = senderBytes(message)): Uint8Array {
   const { head, content, producer = '' } = message
   const chars = (head?.length ?? 0) + producer.length + content.length
   return writtenRow(maxFixedBytes + maxCharBytes * chars, (bytes, at) =>
@@ -50,7 +50,7 @@ export function encodeMessage(message: StoredMessage, sender = senderOf(message)
 }
 
 /** Null if the system wrote it. */
-export function senderOf({ from }: StoredMessage): Uint8Array | null {
+export function senderBytes({ from }: StoredMessage): Uint8Array | null {
   return from === '' ? null : userIdBytes(from)
 }
 

@@ -1,5 +1,5 @@
 import { assert } from '../assert.ts'
-import { encodeMessage, messageKey, senderOf } from './message-row.ts'
+import { encodeMessage, messageKey, senderBytes } from './message-row.ts'
 import type { StoredMessage } from './message-row.ts'
 import type { Write } from './outcome.ts'
 import { tables } from './tables.ts'
@@ -30,7 +30,7 @@ export class NewMessages {
     let from = ''
     let sender: Uint8Array | null = null
     for (const message of messages) {
-      if (message.from !== from) sender = senderOf(message)
+      if (message.from !== from) sender = senderBytes(message)
       from = message.from
       const value = encodeMessage(message, sender)
       writes.push({ table: tables.messages, key: messageKey(++seq), value })
