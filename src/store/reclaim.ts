@@ -22,6 +22,7 @@ export class Reclaim {
   readonly #slots: Map<GroupId, LogSlot>
   readonly #leaving: ReadonlySet<LogSlot>
   readonly #maxSegments: number
+  readonly #segmentBytes: number
   readonly #load: (id: GroupId, lo: Index, hi: Index) => Promise<void>
   readonly #again: (slot: LogSlot, entries: readonly Entry[]) => void
   readonly #onFatal: (cause: unknown) => void
@@ -37,6 +38,7 @@ export class Reclaim {
     slots: Map<GroupId, LogSlot>
     leaving: ReadonlySet<LogSlot>
     maxSegments: number
+    segmentBytes: number
     load: (id: GroupId, lo: Index, hi: Index) => Promise<void>
     again: (slot: LogSlot, entries: readonly Entry[]) => void
     onFatal: (cause: unknown) => void
@@ -46,6 +48,7 @@ export class Reclaim {
     this.#slots = deps.slots
     this.#leaving = deps.leaving
     this.#maxSegments = deps.maxSegments
+    this.#segmentBytes = deps.segmentBytes
     this.#load = deps.load
     this.#again = deps.again
     this.#onFatal = deps.onFatal
@@ -106,7 +109,8 @@ export class Reclaim {
    */
   async #unpin(segment: number): Promise<void> {
     const pinning: { slot: LogSlot; to: Index }[] = []
-    let room = maxAgainBytes
+    // To write as much as is freed would go on for ever.
+    let room = Math.min(maxAgainBytes, this.#segmentBytes / 2)
     for (const slot of this.#slots.values()) {
       const pinned = slot.positions.pinned(segment, maxAgainBytes)
       if (pinned === null) continue

@@ -154,6 +154,7 @@ export class SegmentedLog implements Log {
       slots: this.#slots,
       leaving: this.#leaving,
       maxSegments: options.maxSegments ?? defaultMaxSegments,
+      segmentBytes: deps.segmentBytes,
       load: (id, lo, hi) => this.load(id, lo, hi),
       again: (slot, entries) => this.#again(slot, entries),
       onFatal: (cause) => this.#fatal(broken(cause)),

@@ -14,6 +14,7 @@ import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { logConformance, remove, run, state, store, tell } from '../conformance/log.ts'
 import type { LogUnderTest } from '../conformance/log.ts'
 import { FaultyDisk } from './faulty-disk.ts'
+import { GatedDisk } from './gated-disk.ts'
 
 const options = {
   onFatal: (error: Error): void => {
@@ -214,72 +215,6 @@ test('what other groups wrote between two entries is not read with them, unless 
   await log.load(1, 1, 21)
   expect(log.group(1).entries(1, 21, Infinity)).toHaveLength(20)
   expect(reads.map((bytes) => bytes < 5_000)).toEqual([true, true])
-  await log.close()
-})
-
-/** Its reads of segments wait while `gate` is set. */
-class GatedDisk extends FaultyDisk {
-  gate: Promise<void> | null = null
-  waiting = 0
-
-  /** Reads that begin from now on wait until the returned function is called. */
-  hold(): () => void {
-    let open = (): void => {}
-    this.gate = new Promise((resolve) => (open = resolve))
-    return open
-  }
-
-  override async create(name: string, bytes: number): Promise<DiskFile> {
-    const file = await super.create(name, bytes)
-    const read = async (position: number, length: number): Promise<Buffer> => {
-      if (this.gate !== null) this.waiting++
-      await this.gate
-      return file.read(position, length)
-    }
-    return { ...file, read }
-  }
-}
-
-test('a group may be removed while its old entries are gathered to be written again', async () => {
-  const disk = new GatedDisk()
-  const log = await SegmentedLog.openOn(disk, { ...options, segmentBytes: 2_048, maxSegments: 2 })
-  await store(log, 1, { hardState: state(1, 1, 0), entries: run(1, 3, 1) })
-  log.release(1, 3)
-  const open = disk.hold()
-  for (let at = 1; disk.waiting === 0; at++) {
-    await store(log, 2, { hardState: state(1, 1, 0), entries: run(at, at, 1, 'x'.repeat(900)) })
-  }
-  await remove(log, 1)
-  // An endless loop of promises would keep the test's own timeout from firing.
-  const load = log.load.bind(log)
-  let loads = 0
-  log.load = (...of) => (++loads > 100 ? Promise.reject(new Error('endless')) : load(...of))
-  open()
-  await log.close()
-  expect(loads).toBe(0)
-})
-
-test('while the disk holds up a record that shortens one log, the entries of another are not queued again and again', async () => {
-  const disk = new GatedDisk()
-  const log = await SegmentedLog.openOn(disk, { ...options, segmentBytes: 2 ** 21, maxSegments: 2 })
-  const long = 'x'.repeat(600_000) // three are more than is read back at once
-  for (const at of [1, 2, 3]) await store(log, 1, { entries: run(at, at, 1, long) })
-  await store(log, 2, { hardState: state(1, 1, 0), entries: run(1, 3, 1) })
-  log.release(1, 3)
-  const open = disk.hold()
-  for (let at = 1; disk.waiting === 0; at++) {
-    await store(log, 3, { hardState: state(1, 1, 0), entries: run(at, at, 1, long) })
-    log.compact(3, at)
-  }
-  const shortened = store(log, 2, { hardState: state(2, 0, 0), entries: run(2, 2, 2) })
-  // Reads end at once here, and writes with the turn. So an endless loop would keep the test's own timeout from firing.
-  const load = log.load.bind(log)
-  let loads = 0
-  log.load = (...of) => (++loads > 100 ? Promise.reject(new Error('endless')) : load(...of))
-  open()
-  await shortened
-  expect(loads).toBeLessThan(5)
-  await expect.poll(() => disk.list()).not.toContain(segmentName(1))
   await log.close()
 })
 
