@@ -39,7 +39,7 @@ export const sealBytes = 4
 
 /**
  * The seal of the frame at `at`, whose records are whole and reach to `end`: their checksums and that of the head, folded into one
- * (FxHash). In a file that is used again, a torn frame may go on with whole records of an old one. Only the seal tells (STORE-12).
+ * (FxHash). In a file that is used again, a torn frame may go on with whole records of an old one. Only the seal tells (STORE-3).
  */
 export function sealOf(view: DataView, at: number, end: number): number {
   let seal = view.getInt32(at + 4, true)

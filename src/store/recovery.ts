@@ -46,6 +46,7 @@ interface Scan {
   /** Of `bytes`. */
   readonly view: DataView
   readonly head: SegmentHead
+  readonly hasSeals: boolean
   readonly incarnation: Incarnation
 }
 
@@ -74,7 +75,9 @@ export async function recover(
     const previousEnd = next?.previousEnd ?? null
     // What is behind the end is zeroes or old frames, mostly many. In the last one the end is found by reading.
     const bytes = await disk.read(segmentName(head.number), previousEnd ?? undefined)
-    const scan = { bytes, view: viewOf(bytes), head, incarnation }
+    // An older version may have gone on behind a frame whose write was torn just before its seal.
+    const hasSeals = head.isSealed && next?.isSealed !== false
+    const scan = { bytes, view: viewOf(bytes), head, incarnation, hasSeals }
     const read = readFrames(scan, replay, sequence, previousEnd)
     replay.leaveSegment()
     sequence = read.sequence
@@ -165,7 +168,7 @@ interface FoundRecord {
 
 /** Reads a frame with head and all records. Null if it is not whole. */
 function readFrame(
-  { bytes, view, head, incarnation }: Scan,
+  { bytes, view, head, incarnation, hasSeals }: Scan,
   at: number,
   sequence: number,
 ): { records: FoundRecord[]; end: number } | null {
@@ -180,10 +183,10 @@ function readFrame(
     records.push({ record: found.record, offset, bytes: found.bytes })
     offset += found.bytes
   }
-  return head.isSealed && !hasSeal(view, at, end) ? null : { records, end: align(end) }
+  return hasSeals && !isSealRight(view, at, end) ? null : { records, end: align(end) }
 }
 
-function hasSeal(view: DataView, at: number, end: number): boolean {
+function isSealRight(view: DataView, at: number, end: number): boolean {
   return end + sealBytes <= view.byteLength && view.getInt32(end, true) === sealOf(view, at, end)
 }
 

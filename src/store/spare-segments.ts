@@ -1,11 +1,10 @@
 import type { Cancel, Counter, Gauge, Metrics, Timers } from '../ports.ts'
-import { closeAll } from './close-all.ts'
 import type { Disk, DiskFile } from './disk.ts'
 import type { FreeSpace } from './free-space.ts'
 
 /** So many files wait to be used again. Above: a segment that is no longer needed is deleted. */
 export const maxSpares = 4
-/** A file that the log has not taken within this time is deleted, ms. So a quiet log keeps neither its space nor its old texts. */
+/** A file that the log has not taken within this time is deleted, ms. A quiet log gains nothing by it, and would keep its old texts. */
 export const maxSpareMs = 10_000
 
 /** The file for a segment that has not begun. Recovery deletes what has such a name. */
@@ -50,7 +49,7 @@ export class SpareSegments {
     return this.#spares.size < maxSpares && !this.#deps.space.isFull
   }
 
-  /** The file must have lost the name of its segment for good (STORE-11). */
+  /** The file must have lost the name of its segment for good: recovery would read what is written to it. */
   add(name: string, file: DiskFile): void {
     const spare = { name, file, isUsed: true }
     const cancel = this.#deps.timers.after(maxSpareMs, () => this.#delete(spare))
@@ -66,12 +65,10 @@ export class SpareSegments {
     return spare
   }
 
-  /** The next start deletes the files. */
-  async close(): Promise<void> {
-    const spares = [...this.#spares.keys()]
-    for (const spare of spares) this.#forget(spare)
-    await this.#deleting
-    await closeAll(spares.map(({ file }) => file))
+  /** Deletes them all. */
+  close(): Promise<void> {
+    for (const spare of this.#spares.keys()) this.#delete(spare)
+    return this.#deleting
   }
 
   #delete(spare: NextFile): void {

@@ -6,9 +6,16 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { writtenBytes } from '../../jepsen-lite/world/data-damage.ts'
 import { noMetrics } from '../../src/ports.ts'
 import type { Disk } from '../../src/store/disk.ts'
+import { sealBytes } from '../../src/store/frame.ts'
 import { unwatchedSpace } from '../../src/store/free-space.ts'
 import { NodeDisk } from '../../src/store/node-disk.ts'
-import { segmentName, segmentNumber } from '../../src/store/segment.ts'
+import {
+  readSegmentHead,
+  segmentName,
+  segmentNumber,
+  writeSegmentHead,
+} from '../../src/store/segment.ts'
+import type { SegmentHead } from '../../src/store/segment.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { maxSpareMs, maxSpares } from '../../src/store/spare-segments.ts'
 import { entry, state, store } from '../conformance/log.ts'
@@ -95,7 +102,7 @@ test('a busy log uses its files again, and the next start finds all its entries'
   await next.log.close()
 })
 
-test('STORE-12: a frame of which any sectors are still those of an old one is cut whole', async () => {
+test('STORE-3: a frame of which any sectors are still those of an old one is cut whole', async () => {
   const { disk, name, before, after, at, last } = await overAnOldFrame()
   const sectors = 4
   for (let lost = 0; lost < 2 ** sectors; lost++) {
@@ -119,6 +126,23 @@ test('STORE-12: a frame of which any sectors are still those of an old one is cu
   }
 })
 
+test('a frame without its seal is damage in an older segment, unless a version without seals has gone on behind it', async () => {
+  const disk = new FaultyDisk()
+  for (let run = 0; run < 2; run++) {
+    const { write, log } = await opened(disk)
+    await write()
+    await log.close()
+  }
+  const head = readSegmentHead(await disk.read(segmentName(2))) as SegmentHead
+  disk.damage(segmentName(1), (bytes) => bytes.fill(0, head.previousEnd - sealBytes))
+  await expect(opened(disk)).rejects.toMatchObject({ damage: 'corrupt-middle' })
+  disk.damage(segmentName(2), (bytes) => {
+    bytes.set(writeSegmentHead({ ...head, isSealed: false }))
+    return bytes
+  })
+  expect((await opened(disk)).last()).toBe(2)
+})
+
 test('P11: an old record that the disk returns for a new one ends the log', async () => {
   const { disk, name, before, log, last, seen } = await overAnOldFrame()
   disk.damage(name, () => before)
@@ -127,7 +151,7 @@ test('P11: an old record that the disk returns for a new one ends the log', asyn
   expect(seen.fatal).toHaveLength(1)
 })
 
-test('STORE-11: whenever the power goes, the log has all that it reported as done', async () => {
+test('STORE-3: whenever the power goes, the log has all that it reported as done', async () => {
   for (let changes = 1, isOver = false; !isOver; changes++) {
     const disk = new FaultyDisk()
     const { cycle, last, seen } = await opened(disk)
@@ -180,12 +204,14 @@ test('P11: one that cannot be deleted ends the log', async () => {
   expect(seen.fatal).toMatchObject([{ name: 'LogBroken', cause }])
 })
 
-test('a log that is closed leaves no timer', async () => {
-  const { cycle, timers, log } = await opened(new FaultyDisk())
+test('a log that is closed leaves no timer, and no file that waited', async () => {
+  const disk = new FaultyDisk()
+  const { cycle, timers, log, seen } = await opened(disk)
   await cycle(5)
   expect(timers.waiting).toBeGreaterThan(0)
   await log.close()
   expect(timers.waiting).toBe(0)
+  expect(await spares(disk)).toHaveLength(seen.reused)
 })
 
 test.each([
