@@ -53,6 +53,7 @@ const versions = [
   '0.3.35',
   '0.3.36',
   '0.3.37',
+  '0.3.38',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
