@@ -43,6 +43,9 @@ const startDeadlineMs = 60_000
 const pollMs = 100
 /** What a node says that is no member any more. */
 const farewell = /removed|no(t a| longer a)? member|no longer|not let in|refused/i
+/** For every second node whose disk gets faults. With the usual 16 MiB a run ends before a node writes over an old segment. */
+const smallSegments = { FLOTILLA_LOG_SEGMENT_BYTES: String(1024 * 1024) }
+
 /** A cluster of its own on this machine: real processes, real disks, a proxy per directed link. */
 export class LocalWorld implements World {
   readonly nodes: string[]
@@ -251,6 +254,8 @@ export class LocalWorld implements World {
     const { folder } = this.#options
     const { name, client } = addresses
     const after = this.#former.findLast((node) => node.name === name)
+    const diskShim = this.#files.get('disk')?.path
+    const segments = diskShim !== undefined && this.#byName.size % 2 === 0 ? smallSegments : {}
     const node = new LocalNode({
       addresses,
       command: [process.execPath, '--import', redirectModule, this.#program, 'serve', ...how],
@@ -258,9 +263,9 @@ export class LocalWorld implements World {
       notes: join(folder.path, 'notes', name),
       logFile: join(folder.logs, `${name}.log`),
       clientProxy: await this.#proxyTo(client, `client→${name}`),
-      diskShim: this.#files.get('disk')?.path,
+      diskShim,
       faketime: this.#files.get('clock')?.path,
-      environment: { ...this.receiver?.environment, ...this.#options.environment },
+      environment: { ...segments, ...this.receiver?.environment, ...this.#options.environment },
       ...(after && { after }),
     })
     this.#byName.set(name, node)
