@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { recordHeadBytes } from './record.ts'
 import type { Incarnation } from './segment.ts'
 
 /**
@@ -38,13 +39,15 @@ export function align(offset: number): number {
 export const sealBytes = 4
 
 /**
- * The seal of the frame at `at`, whose records are whole and reach to `end`: their checksums and that of the head, folded into one
+ * The seal of the frame at `at`, whose records reach to `end`: their checksums and that of the head, folded into one
  * (FxHash). In a file that is used again, a torn frame may go on with whole records of an old one. Only the seal tells (STORE-3).
  */
 export function sealOf(view: DataView, at: number, end: number): number {
   let seal = view.getInt32(at + 4, true)
-  for (let record = at + frameHeadBytes; record < end; record += view.getUint32(record, true))
+  for (let record = at + frameHeadBytes; record + recordHeadBytes <= end;) {
     seal = Math.imul(((seal << 5) | (seal >>> 27)) ^ view.getInt32(record + 4, true), 0x9e37_79b9)
+    record += Math.max(recordHeadBytes, view.getUint32(record, true)) // a torn one may say any size
+  }
   return seal
 }
 

@@ -40,7 +40,7 @@ export interface LogRecord {
  *
  * Terms and indexes are whole numbers below 2^53, which a float holds exactly.
  */
-const headBytes = 16
+export const recordHeadBytes = 16
 const crcFrom = 8
 const part = { hardState: 1, marker: 2, confs: 4, owed: 8 } as const
 const hardStateBytes = 20
@@ -57,7 +57,7 @@ const lists = ['voters', 'outgoing', 'learners', 'learnersNext'] as const
 
 /** The bytes that {@link writeRecord} will write. */
 export function recordBytes(record: LogRecord): number {
-  let bytes = headBytes
+  let bytes = recordHeadBytes
   if (record.hardState !== null) bytes += hardStateBytes
   if (record.marker !== null) bytes += markerBytes
   if (record.owed !== null) bytes += markerBytes
@@ -79,7 +79,7 @@ export function recordBytes(record: LogRecord): number {
 export function writeRecord(record: LogRecord, to: Buffer, view: DataView, at: number): number {
   const start = at
   let parts = 0
-  at += headBytes
+  at += recordHeadBytes
   const { hardState, marker, owed, confs, entries } = record
   if (hardState !== null) {
     parts |= part.hardState
@@ -113,7 +113,7 @@ export function writeRecord(record: LogRecord, to: Buffer, view: DataView, at: n
 /** The size of the filler that leads from `end` to the end of a sector. 0: `end` is there. */
 export function fillerBytes(end: number, sectorBytes: number): number {
   if (end % sectorBytes === 0) return 0
-  return Math.ceil((end + headBytes) / sectorBytes) * sectorBytes - end
+  return Math.ceil((end + recordHeadBytes) / sectorBytes) * sectorBytes - end
 }
 
 /**
@@ -129,7 +129,7 @@ export function writeFiller(to: Buffer, at: number, end: number): void {
 }
 
 /** The checksums of fillers by their size, for sectors of up to 4 KiB. 0: not known yet. */
-const fillerSums = new Uint32Array(4_096 + headBytes)
+const fillerSums = new Uint32Array(4_096 + recordHeadBytes)
 
 /**
  * Reads the record at `at`, which must end by `end`, and its size. Null if there is no whole
@@ -140,9 +140,9 @@ export function readRecord(
   at: number,
   end: number,
 ): { record: LogRecord; bytes: number } | null {
-  if (at + headBytes > end) return null
+  if (at + recordHeadBytes > end) return null
   const bytes = view.getUint32(at, true)
-  if (bytes < headBytes || bytes > maxRecordBytes || at + bytes > end) return null
+  if (bytes < recordHeadBytes || bytes > maxRecordBytes || at + bytes > end) return null
   const covered = new Uint8Array(view.buffer, view.byteOffset + at + crcFrom, bytes - crcFrom)
   const isWhole = crc32(covered) === view.getUint32(at + 4, true)
   if (!isWhole) return null
@@ -156,7 +156,7 @@ function decode(view: DataView, start: number): LogRecord {
   if (kind === undefined) throw new RangeError(`record kind ${number} is of a newer version`)
   const parts = view.getUint8(start + 11)
   const count = view.getUint32(start + 12, true)
-  let at = start + headBytes
+  let at = start + recordHeadBytes
   let hardState: HardState | null = null
   let marker: Marker | null = null
   let owed: Marker | null = null

@@ -175,6 +175,8 @@ function readFrame(
   const frame = readFrameHead(bytes, at, head.number, incarnation)
   if (frame === null || frame.sequence !== sequence) return null
   const end = at + frameHeadBytes + frame.bodyBytes
+  // First the seal: what a user has once written may look like a record, and it must not be decoded.
+  if (hasSeals && !isSealRight(view, at, end)) return null
   const records: FoundRecord[] = []
   let offset = at + frameHeadBytes
   while (offset < end) {
@@ -183,7 +185,7 @@ function readFrame(
     records.push({ record: found.record, offset, bytes: found.bytes })
     offset += found.bytes
   }
-  return hasSeals && !isSealRight(view, at, end) ? null : { records, end: align(end) }
+  return { records, end: align(end) }
 }
 
 function isSealRight(view: DataView, at: number, end: number): boolean {

@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate as turn } from 'node:timers/promises'
+import { crc32 } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { writtenBytes } from '../../jepsen-lite/world/data-damage.ts'
 import { noMetrics } from '../../src/ports.ts'
@@ -9,6 +10,7 @@ import type { Disk } from '../../src/store/disk.ts'
 import { sealBytes } from '../../src/store/frame.ts'
 import { unwatchedSpace } from '../../src/store/free-space.ts'
 import { NodeDisk } from '../../src/store/node-disk.ts'
+import { recordKinds } from '../../src/store/record.ts'
 import {
   readSegmentHead,
   segmentName,
@@ -124,6 +126,17 @@ test('STORE-3: a frame of which any sectors are still those of an old one is cut
       false,
     ])
   }
+})
+
+test('STORE-3: an old text that looks like a record is not read as one', async () => {
+  const { disk, name, after, at, last } = await overAnOldFrame()
+  const second = at + 2 * disk.sectorBytes
+  const text = after.subarray(second, second + after.readUInt32LE(second))
+  text[10] = recordKinds.length
+  text.writeUInt32LE(crc32(text.subarray(8)), 4)
+  const left = disk.kill()
+  left.damage(name, () => after)
+  expect((await opened(left)).last()).toBe(last() - 1)
 })
 
 test('a frame without its seal is damage in an older segment, unless a version without seals has gone on behind it', async () => {
