@@ -110,7 +110,9 @@ export class Reclaim {
   async #unpin(segment: number): Promise<void> {
     const pinning: { slot: LogSlot; to: Index }[] = []
     // To write as much as is freed would go on for ever.
-    let room = Math.min(maxAgainBytes, this.#segmentBytes / 2)
+    const half = this.#segmentBytes / 2
+    let room = Math.min(maxAgainBytes, half)
+    let bytes = 0
     for (const slot of this.#slots.values()) {
       const pinned = slot.positions.pinned(segment, maxAgainBytes)
       if (pinned === null) continue
@@ -119,8 +121,11 @@ export class Reclaim {
       // What is not committed cannot be cut, for as long as its group has no majority.
       if (pinned.to <= slot.log.commit) room -= pinned.bytes
       if (room < 0 || pinned.bytes > maxAgainBytes) return
+      bytes += pinned.bytes
       pinning.push({ slot, to: pinned.to })
     }
+    // More is only worth it for the sake of the segments behind this one.
+    if (bytes > half && this.#needsMoreThan(half * this.#chain.length)) return
     this.#unpinning = segment
     for (const { slot, to } of pinning) {
       const entries = await this.#collect(slot, to)
@@ -128,6 +133,14 @@ export class Reclaim {
         this.#again(slot, entries)
       } else this.#unpinning = 0 // try again if the segment is still kept
     }
+  }
+
+  /** True if the entries that all groups still have take more than `bytes`. */
+  #needsMoreThan(bytes: number): boolean {
+    let left = bytes
+    for (const { positions } of this.#slots.values())
+      left -= positions.pinned(this.#chain.current.number, left)?.bytes ?? 0
+    return left < 0
   }
 
   /**

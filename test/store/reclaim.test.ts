@@ -56,15 +56,41 @@ test('while the disk holds up a record that shortens one log, the entries of ano
   await log.close()
 })
 
-test('small segments that are full of what a follower needs are not written again', async () => {
-  let written = 0
+/** A log of small segments, and the bytes that it has written. */
+async function counted() {
+  const seen = { written: 0 }
   const counter = (name: string) => ({
-    add: (bytes = 1) => void (name === 'log_written_bytes_total' && (written += bytes)),
+    add: (bytes = 1) => void (name === 'log_written_bytes_total' && (seen.written += bytes)),
   })
   const small = { segmentBytes: 8_192, maxSegments: 2, metrics: { ...noMetrics, counter } }
-  const log = await SegmentedLog.openOn(new FaultyDisk(), { ...options, ...small })
-  for (let at = 1; at <= 100; at++)
-    await store(log, 1, { hardState: state(1, 1, at), entries: run(at, at, 1, 'x'.repeat(900)) })
+  return { seen, log: await SegmentedLog.openOn(new FaultyDisk(), { ...options, ...small }) }
+}
+
+/** With its frame such an entry takes 1,024 bytes. */
+const text = 'x'.repeat(900)
+
+test.each([
+  ['what a follower needs', true],
+  ['what is not committed', false],
+])('small segments that are full of %s are not written again', async (_, isCommitted) => {
+  const { log, seen } = await counted()
+  for (let at = 1; at <= 100; at++) {
+    const hardState = state(1, 1, isCommitted ? at : 0)
+    await store(log, 1, { hardState, entries: run(at, at, 1, text) })
+  }
   await log.close()
-  expect(written).toBe(100 * 1_024)
+  expect(seen.written).toBe(100 * 1_024)
+})
+
+test('a segment that is full of what is not committed does not keep the log from being cut', async () => {
+  const { log } = await counted()
+  for (let at = 1; at <= 14; at++) await store(log, 1, { entries: run(at, at, 1, text) })
+  let most = 0
+  for (let at = 1; at <= 200; at++) {
+    await store(log, 2, { hardState: state(1, 1, at), entries: run(at, at, 1, text) })
+    log.compact(2, at)
+    most = Math.max(most, log.stats().segments)
+  }
+  await log.close()
+  expect(most).toBeLessThan(8)
 })
