@@ -47,6 +47,14 @@ test('a message survives its row', () => {
   )
 })
 
+test('a message of the widest characters has room, and leaves the rows before it alone', () => {
+  const messages = [1, 100, 5_000, 6_000, 1].map((length) => {
+    const content = '語'.repeat(length)
+    return { from: anna, ts: 1, head: '語', content, producer: '語', n: 1, hash: 1 }
+  })
+  expect(messages.map((it) => encodeMessage(it)).map(decodeMessage)).toEqual(messages)
+})
+
 test('the layout is frozen', () => {
   const bytes = encodeMessage({ from: anna, ts: 0x010203040506, head: '{"a":1}', content: '"é"' })
   expect(Buffer.from(bytes).toString('hex')).toBe(

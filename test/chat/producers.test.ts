@@ -1,6 +1,8 @@
+import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ProducerFloors, Producers, maxFloors, maxProducers } from '../../src/chat/producers.ts'
 import type { Write } from '../../src/chat/outcome.ts'
+import { ProducerWindow, pageSlot } from '../../src/chat/producer-window.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { userIdFromBytes, userIdFromHalves } from '../../src/ids/user-id.ts'
 import { anna, ben, people, pub, team } from './world.ts'
@@ -85,4 +87,23 @@ test('of an erased user neither producers nor a floor stay, also in a topic that
   w.ask(ben, { kind: 'close', admin: 'operator', forget: true })
   const left = [...w.rows.get(team)!.values()].filter(({ table }) => table === tables.producer)
   expect(left.map(({ key }) => key.length)).toEqual([0]) // the floor for everybody
+})
+
+test('P3: the rows of a window say all that it knows, however many pages a batch touches', () => {
+  const step = fc.oneof(fc.constant(1), fc.integer({ min: 1, max: 40 }), fc.constant(400))
+  const batches = fc.array(fc.array(step, { maxLength: 40 }), { maxLength: 10 })
+  fc.assert(
+    fc.property(batches, (all) => {
+      const window = new ProducerWindow()
+      const rows = new Map<number, Uint8Array>()
+      for (const steps of all) {
+        for (const by of steps) window.add(window.last + by, window.lastSeq + 1, by)
+        for (const page of window.takeChanged())
+          rows.set(pageSlot(page.number), window.encode(page))
+        const again = new ProducerWindow()
+        for (const row of rows.values()) again.restore(row)
+        expect([again.last, again.pages]).toEqual([window.last, window.pages])
+      }
+    }),
+  )
 })
