@@ -28,6 +28,8 @@ export interface LevelManifest {
   readonly tables: ReadonlySet<number>
   /** Those of them that LevelDB has not merged into others. */
   readonly inUse: ReadonlySet<number>
+  /** Keys with which one table has ended and the next has begun (split-keys.ts), as in {@link TableKeys}. */
+  readonly splitKeys: ReadonlySet<string>
 }
 
 /** The first and the last key of a table, with one character for each byte. */
@@ -91,19 +93,24 @@ export function levelChecksum(bytes: Uint8Array): number {
 
 function sumOf(manifest: Buffer): Omit<LevelManifest, 'name' | 'wals'> | null {
   let oldestWal: number | null = null
-  const [tables, inUse] = [new Set<number>(), new Set<number>()]
+  const [tables, inUse, splitKeys] = [new Set<number>(), new Set<number>(), new Set<string>()]
   try {
     for (const [record] of recordsOf(manifest)) {
       const edit = editOf(record)
       oldestWal = edit.oldestWal ?? oldestWal
       for (const table of edit.removed) inUse.delete(table)
-      for (const [table] of edit.added) for (const set of [tables, inUse]) set.add(table)
+      let before: string | null = null
+      for (const [table, [first, last]] of edit.added) {
+        for (const set of [tables, inUse]) set.add(table)
+        if (first === before) splitKeys.add(first)
+        before = last
+      }
     }
   } catch (error) {
     if (error instanceof RangeError) return null
     throw error
   }
-  return oldestWal === null ? null : { oldestWal, tables, inUse }
+  return oldestWal === null ? null : { oldestWal, tables, inUse, splitKeys }
 }
 
 /** Throws RangeError if the record makes no sense. */

@@ -2,23 +2,58 @@ import type { IteratorOptions } from 'level'
 import type { PlainLevel } from './plain-level.ts'
 import type { Pair } from './store.ts'
 
+type Options = IteratorOptions<Uint8Array, Uint8Array>
+
+interface LevelIterator {
+  nextv(count: number): Promise<Pair[]>
+  seek(key: Uint8Array): void
+  close(): Promise<void>
+}
+
+/** `level` would refuse to read with a snapshot that is closed. It asks these two methods. */
+const alwaysOpen = { ref: { value: () => {} }, unref: { value: () => {} } }
+
 /**
- * An iterator of LevelDB. LevelDB passes over a table file that it cannot open, for example while the process has no
- * descriptor left, and goes on with the rows behind it. Its binding asks for that error only when the iterator ends. So rows
- * count only after a read to the end, or after `confirm`.
+ * An iterator of LevelDB. It sees the rows of the moment in which it was opened, and keeps their files until it is closed.
+ *
+ * LevelDB passes over a table file that it cannot open, for example while the process has no descriptor left, and goes on with
+ * the rows behind it. Its binding asks for that error only when the iterator ends. So rows count only after a read to the end, or
+ * after `confirm`.
  */
 export class LevelRows {
   /** No AbortSignal, because `level` would refuse to read once that is aborted. The binding only listens for the event. */
   readonly #signal = new EventTarget()
-  readonly #iterator: { nextv(count: number): Promise<Pair[]>; close(): Promise<void> }
+  readonly #iterator: LevelIterator
 
-  constructor(db: PlainLevel, options: IteratorOptions<Uint8Array, Uint8Array>) {
+  private constructor(db: PlainLevel, options: Options) {
     this.#iterator = db.iterator({ ...options, signal: this.#signal as AbortSignal })
+  }
+
+  /**
+   * Opens one iterator for each of `all`, and they see the same moment. No snapshot of LevelDB is left open, as its binding
+   * would do: merges beside a snapshot bring removed rows back (STORE-11). An iterator needs it only while it is opened.
+   */
+  static open<const All extends readonly Options[]>(
+    db: PlainLevel,
+    all: All,
+  ): { -readonly [At in keyof All]: LevelRows } {
+    const moment = db.snapshot()
+    try {
+      const snapshot = Object.create(moment, alwaysOpen) as typeof moment
+      return all.map((options) => new LevelRows(db, { ...options, snapshot })) as never
+    } finally {
+      void moment.close() // at once, because nobody reads it
+    }
   }
 
   /** Up to `count` rows; none at the end. */
   next(count: number): Promise<Pair[]> {
     return this.#iterator.nextv(count)
+  }
+
+  /** Goes on at `key`. The event loop waits while LevelDB reads a block of each level, and steps over removed rows from there on. */
+  seek(key: Uint8Array): void {
+    this.#iterator.seek(key)
   }
 
   /** Ends the iterator where it is. Rejects if it has left out rows. */

@@ -1,31 +1,24 @@
 import { keyAfter } from './keys.ts'
 import { LevelRows } from './level-rows.ts'
-import { RowCursor } from './message-blocks.ts'
+import { rawRanges, RowCursor, type RawRows } from './message-blocks.ts'
 import type { PlainLevel } from './plain-level.ts'
 import { ViewLost } from './store.ts'
 import type { KeyRange, Pair, RangeQuery, StoreSnapshot } from './store.ts'
+import { ViewRows } from './view-rows.ts'
 
 /** Bytes that an iterator fetches at once. */
 const readAheadBytes = 256 * 1024
 /** Pairs in one chunk of a snapshot. The bytes are bounded, too. */
 const maxPairsPerChunk = 4_096
 
-type Db = PlainLevel
-type View = ReturnType<Db['snapshot']>
-
-/** Reads a range in `snapshot`, about `chunkBytes` at a time. Close the iterator. */
-function cursorOn(db: Db, snapshot: View, query: RangeQuery, chunkBytes: number) {
-  const { gte, lt, reverse = false } = query
-  const iterator = new LevelRows(db, { gte, lt, reverse, snapshot, highWaterMarkBytes: chunkBytes })
-  const next = (count: number) => iterator.next(count)
-  const getMany = (keys: Uint8Array[]) => db.getMany(keys, { snapshot })
-  return { iterator, cursor: new RowCursor({ next, getMany }, query) }
-}
-
-export async function readRange(db: Db, query: RangeQuery): Promise<Pair[]> {
-  const { limit = Infinity, maxBytes = Infinity } = query
-  const snapshot = db.snapshot()
-  const { iterator, cursor } = cursorOn(db, snapshot, query, Math.min(readAheadBytes, maxBytes))
+export async function readRange(db: PlainLevel, query: RangeQuery): Promise<Pair[]> {
+  const { limit = Infinity, maxBytes = Infinity, reverse = false } = query
+  const highWaterMarkBytes = Math.min(readAheadBytes, maxBytes)
+  const iterators = LevelRows.open(
+    db,
+    rawRanges(query).map(({ gte, lt }) => ({ gte, lt, reverse, highWaterMarkBytes })),
+  )
+  const cursor = new RowCursor(iterators, query)
   const found: Pair[] = []
   let bytes = 0
   const isDone = (): boolean => found.length >= limit || bytes >= maxBytes
@@ -39,10 +32,9 @@ export async function readRange(db: Db, query: RangeQuery): Promise<Pair[]> {
         bytes += pair[1].length
       }
     }
-    if (isDone()) await iterator.confirm()
+    if (isDone()) for (const iterator of iterators) await iterator.confirm()
   } finally {
-    await iterator.close()
-    await snapshot.close()
+    for (const iterator of iterators) await iterator.close()
   }
   return found
 }
@@ -53,20 +45,21 @@ export interface LevelSnapshotDeps {
   readonly unreadable: (cause: unknown) => never
   /** Rejects if a file that holds rows of the range is damaged. */
   readonly verify: (range: KeyRange) => Promise<void>
+  readonly closed: () => void
 }
 
 /** Its rows go to other nodes and into backups, where damage would get a right checksum. So their files are verified first. */
 export class LevelSnapshot implements StoreSnapshot {
-  readonly #db: Db
-  readonly #view: View
+  readonly #view: ViewRows
   readonly #isLost: () => boolean
   readonly #unreadable: (cause: unknown) => never
   readonly #verify: LevelSnapshotDeps['verify']
+  readonly #closed: () => void
   #closing: Promise<void> | null = null
 
-  constructor(db: Db, { isLost, unreadable, verify }: LevelSnapshotDeps) {
-    this.#db = db
+  constructor(db: PlainLevel, { isLost, unreadable, verify, closed }: LevelSnapshotDeps) {
     this.#verify = verify
+    this.#closed = closed
     this.#isLost = isLost
     this.#unreadable = (cause) => {
       if (isLost()) throw new ViewLost({ cause })
@@ -74,7 +67,7 @@ export class LevelSnapshot implements StoreSnapshot {
       if (this.#closing !== null) throw cause
       return unreadable(cause)
     }
-    this.#view = db.snapshot()
+    this.#view = new ViewRows(db)
   }
 
   async iterate(
@@ -84,27 +77,36 @@ export class LevelSnapshot implements StoreSnapshot {
   ): Promise<void> {
     if (this.#isLost()) throw new ViewLost()
     if (this.#closing !== null) throw new Error('the view is closed')
-    const { iterator, cursor } = cursorOn(this.#db, this.#view, { gte, lt }, chunkBytes)
-    let from = gte
-    try {
-      for (;;) {
-        // Ends by number of pairs, or in LevelDB's binding when enough bytes have gathered.
-        const pairs = await cursor.next(maxPairsPerChunk).catch(this.#unreadable)
-        if (pairs === null) return await this.#verify({ gte: from, lt })
-        const last = pairs.at(-1)?.[0]
-        if (last === undefined) continue
-        await this.#verify({ gte: from, lt: keyAfter(last) })
-        from = last
-        if (!(await chunk(pairs))) break
+    const raw = rawRanges({ gte, lt }).map((range) => this.#readerOf(range, chunkBytes))
+    const cursor = new RowCursor(raw, { gte, lt })
+    for (let from = gte; ;) {
+      const pairs = await cursor.next(maxPairsPerChunk).catch(this.#unreadable)
+      const last = pairs?.at(-1)?.[0]
+      if (pairs === null) {
+        await this.#verify({ gte: from, lt })
+        break
       }
-      await iterator.confirm().catch(this.#unreadable)
-    } finally {
-      await iterator.close()
+      if (last === undefined) continue
+      await this.#verify({ gte: from, lt: keyAfter(last) })
+      from = last
+      if (!(await chunk(pairs))) break
+    }
+    await this.#view.confirm().catch(this.#unreadable)
+  }
+
+  #readerOf({ gte, lt }: KeyRange, chunkBytes: number): RawRows {
+    return {
+      next: async (count) => {
+        const rows = await this.#view.first({ gte, lt }, count, chunkBytes)
+        const last = rows.at(-1)
+        if (last !== undefined) gte = keyAfter(last[0])
+        return rows
+      },
     }
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#view.close()
+    this.#closing ??= this.#view.close().then(this.#closed)
     return this.#closing
   }
 }

@@ -1,5 +1,6 @@
 import { sometimes } from '../assert.ts'
-import type { Gauge, Logger, Metrics, Timers } from '../ports.ts'
+import type { Cancel, Gauge, Logger, Metrics, Timers } from '../ports.ts'
+import { clearPiece } from './clear-piece.ts'
 import { unwatchedSpace, whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
 import { LastingLevel } from './lasting-level.ts'
@@ -16,7 +17,6 @@ import { leftOutRows, readLife, restoreLife, writeLife } from './level-life.ts'
 import { cutTornManifest, readManifest } from './level-manifest.ts'
 import { keyAfter } from './keys.ts'
 import { hasLostWrites } from './level-records.ts'
-import { LevelRows } from './level-rows.ts'
 import { LevelSnapshot, readRange } from './level-snapshot.ts'
 import { makeFolderInBackground } from './make-folder.ts'
 import { isNumbered, withBlocks, withoutBlocks } from './message-blocks.ts'
@@ -35,6 +35,7 @@ import type {
 import { StoreBroken, ViewLost } from './store.ts'
 import { Scrub } from './scrub.ts'
 import { Space } from './space.ts'
+import { rewriteSplitKeys } from './split-keys.ts'
 import { takeStoreFormat } from './store-format.ts'
 import { WriteQueue } from './write-queue.ts'
 
@@ -72,8 +73,8 @@ const cacheBytes = 64 * 1024 * 1024
 /** What the splitting of blocks may take of a full disk, bytes. */
 const maxDoubledBytes = 8 * 1024 * 1024
 
-/** Rows of a range that are removed at once. All other writes wait meanwhile. */
-const maxClearedRows = 1_024
+/** LevelDB deletes the files that a view has kept only when it makes another table. It is asked to after this time, ms. */
+const afterViewMs = 5_000
 
 /** A stop has a deadline, so it removes the links of kept tables for this long only, ms. The next start removes the rest. */
 const maxReleaseMs = 3_000
@@ -102,6 +103,8 @@ export class LevelStore implements Store {
   readonly #doubled: RemovedRanges
   #doubledBytes = 0
   #scrub: Scrub | null = null
+  readonly #timers: Timers | undefined
+  #afterView: Cancel | undefined
   #closing: Promise<void> | null = null
 
   private constructor(
@@ -113,6 +116,7 @@ export class LevelStore implements Store {
     this.format = format
     this.#dir = dir
     this.#db = db
+    this.#timers = options.timers
     this.#mergedTables = options.metrics.gauge(
       'store_merged_tables',
       'Table files that LevelDB has merged, and that take their space until they are verified',
@@ -177,6 +181,7 @@ export class LevelStore implements Store {
         if (!dropped) await restoreLife(dir, life)
         throw error
       })
+      await rewriteSplitKeys(db, manifest?.splitKeys ?? [])
       sometimes(dropped, 'store: LevelDB left out rows of a damaged WAL')
       const doubtful = life.isDoubtful || dropped
       if (!doubtful) await whenFree(space, () => writeLife(dir, 'open'))
@@ -338,8 +343,17 @@ export class LevelStore implements Store {
       isLost: () => this.#lasting.openings !== openings,
       unreadable: this.#unreadable,
       verify: (range) => this.#unlessEnded(this.#scrub?.checkOnce(range)),
+      closed: () => this.#viewClosed(),
     })
     return this.#space.watch(view)
+  }
+
+  #viewClosed(): void {
+    if (this.#closing !== null) return
+    this.#afterView ??= this.#timers?.after(afterViewMs, () => {
+      this.#afterView = undefined
+      this.sync().catch(() => {}) // it has called onFatal
+    })
   }
 
   close(): Promise<void> {
@@ -364,6 +378,7 @@ export class LevelStore implements Store {
 
   async #close(): Promise<void> {
     this.#space.end()
+    this.#afterView?.()
     await this.#scrub?.close()
     let flushed = !this.#queue.broken
     if (flushed) {
@@ -382,19 +397,4 @@ export class LevelStore implements Store {
       throw new StoreDamaged(`${error.message}; ${refillCure}`)
     })
   }
-}
-
-/** Resolves with the rest of the range, if there may be one. */
-async function clearPiece(db: Db, { gte, lt }: KeyRange): Promise<KeyRange | undefined> {
-  const rows = new LevelRows(db, { gte, lt, values: false, highWaterMarkBytes: 2 ** 30 }) // in one read
-  let keys: Uint8Array[]
-  try {
-    keys = (await rows.next(maxClearedRows)).map(([key]) => key)
-    await rows.confirm()
-  } finally {
-    await rows.close()
-  }
-  if (keys.length > 0) await db.batchAsIs(keys.map((key) => ({ key, value: null })))
-  const last = keys[maxClearedRows - 1]
-  return last === undefined ? undefined : { gte: keyAfter(last), lt }
 }

@@ -168,74 +168,99 @@ function addMessages(
   }
 }
 
-/** An iterator of LevelDB, and reads in the same view as it has. */
+/** Reads a range of LevelDB as it is: up to `count` rows with each call, and none at the end. */
 export interface RawRows {
-  /** Up to `count` rows; none at the end. */
   next(count: number): Promise<Pair[]>
-  readonly getMany: GetMany
+}
+
+/** The ranges of LevelDB that hold the rows of a query, in its order: its own, and the block that may reach into it. */
+export function rawRanges({ gte, lt, reverse = false }: RangeQuery): KeyRange[] {
+  const first = isNumbered(gte) ? readU64(gte, numberAt) + (isMessageKey(gte) ? 0 : 1) : 0
+  const block = Number.isSafeInteger(first) && first > 0 ? blockKeyOf(withNumber(gte, first)) : null
+  if (block === null || Buffer.compare(block, gte) === 0) return [{ gte, lt }]
+  const ranges = [
+    { gte: block, lt: keyAfter(block) },
+    { gte, lt },
+  ]
+  return reverse ? ranges.reverse() : ranges
 }
 
 /** Reads a range step by step, with messages in place of blocks. */
 export class RowCursor {
-  readonly #raw: RawRows
+  /** Those that have not been read to their end. */
+  readonly #raw: RawRows[]
+  readonly #range: KeyRange
   readonly #isReverse: boolean
-  /** What has not been read yet. Null: nothing. */
-  #rest: KeyRange | null
   /** The last step found a block, or nothing is known yet. */
   #expectsBlocks: boolean
+  /** Forwards: the key of the last message of the last block, until a row behind it was read. */
+  #covered: Uint8Array | null = null
+  /** Backwards: single messages, descending, whose block may still come. */
+  #undecided: Pair[] = []
 
-  constructor(raw: RawRows, { gte, lt, reverse = false }: RangeQuery) {
-    this.#raw = raw
-    this.#isReverse = reverse
-    this.#rest = { gte, lt }
-    this.#expectsBlocks = gte[numberAt - 1] === 0x80
+  /** `raw`: for each of the {@link rawRanges} of `query`. All must see the same moment. */
+  constructor(raw: readonly RawRows[], query: RangeQuery) {
+    this.#raw = [...raw]
+    this.#range = query
+    this.#isReverse = query.reverse ?? false
+    this.#expectsBlocks = query.gte[numberAt - 1] === 0x80
   }
 
   /** About `count` rows, perhaps none. Null: the range has been read. */
   async next(count: number): Promise<Pair[] | null> {
-    if (this.#rest === null) return null
+    const [source] = this.#raw
+    if (source === undefined) return this.#undecided.length > 0 ? this.#undecided.splice(0) : null
     const few = Math.max(Math.min(count, fewRows), Math.ceil(count / blockRows))
-    const raw = await this.#raw.next(this.#expectsBlocks ? few : count)
-    const range = this.#cover(this.#rest, raw.at(-1)?.[0])
-    if (this.#isReverse) raw.reverse()
-    this.#expectsBlocks = raw.some(([key]) => isBlockKey(key))
-    const before = await this.#blockBefore(range.gte)
-    const rows = before !== null || this.#expectsBlocks ? unpacked(before, raw, range) : raw
-    return this.#isReverse ? rows.reverse() : rows
-  }
-
-  /** Takes from the rest what LevelDB has read with the row `last`; all of it if there was no row. */
-  #cover({ gte, lt }: KeyRange, last: Uint8Array | undefined): KeyRange {
-    if (last === undefined) {
-      this.#rest = null
-      return { gte, lt }
+    const surplus = this.#undecided.length > 0 ? blockRows : 0
+    const raw = await source.next((this.#expectsBlocks ? few : count) + surplus)
+    if (raw.length === 0) {
+      this.#raw.shift()
+      return raw
     }
-    const edge = this.#isReverse ? last : keyAfter(last)
-    this.#rest = this.#isReverse ? { gte, lt: edge } : { gte: edge, lt }
-    return this.#isReverse ? { gte: edge, lt } : { gte, lt: edge }
+    this.#expectsBlocks = raw.some(([key]) => isBlockKey(key))
+    return this.#isReverse ? this.#backwards(raw) : this.#forwards(raw)
   }
 
-  /** The block that stands before `key` and has messages from there on. */
-  async #blockBefore(key: Uint8Array): Promise<Pair | null> {
-    const next = isNumbered(key) ? readU64(key, numberAt) + (isMessageKey(key) ? 0 : 1) : 0
-    const block = Number.isSafeInteger(next) && next > 0 ? blockKeyOf(withNumber(key, next)) : null
-    if (block === null || Buffer.compare(block, key) === 0) return null
-    const [value] = await this.#raw.getMany([block])
-    return value === undefined ? null : [block, value]
+  #forwards(raw: Pair[]): Pair[] {
+    if (!this.#expectsBlocks && this.#covered === null) return raw
+    const rows: Pair[] = []
+    for (const pair of raw) {
+      if (isBlockKey(pair[0])) {
+        const messages = splitBlock(...pair)
+        this.#covered = (messages.at(-1) as Pair)[0]
+        rows.push(...messages.filter(this.#isInside))
+      } else if (this.#covered === null || Buffer.compare(pair[0], this.#covered) > 0) {
+        this.#covered = null
+        rows.push(pair)
+      }
+    }
+    return rows
   }
+
+  #backwards(raw: Pair[]): Pair[] {
+    const rows = this.#undecided
+    for (const pair of raw) {
+      if (isBlockKey(pair[0])) {
+        rows.length -= lastInBlock(rows, pair[0])
+        rows.push(
+          ...splitBlock(...pair)
+            .filter(this.#isInside)
+            .reverse(),
+        )
+      } else rows.push(pair)
+    }
+    const [last] = raw.at(-1) as Pair
+    const block = isMessageKey(last) ? blockKeyOf(last) : null
+    this.#undecided = block === null ? [] : rows.splice(rows.length - lastInBlock(rows, block))
+    return rows
+  }
+
+  readonly #isInside = ([key]: Pair): boolean =>
+    Buffer.compare(key, this.#range.gte) >= 0 && Buffer.compare(key, this.#range.lt) < 0
 }
 
-/** The rows in `range`, from a block before it and LevelDB's rows in it, all ascending. */
-function unpacked(before: Pair | null, raw: readonly Pair[], { gte, lt }: KeyRange): Pair[] {
-  const rows: Pair[] = []
-  let covered: Uint8Array = new Uint8Array(0)
-  for (const pair of before === null ? raw : [before, ...raw]) {
-    if (isBlockKey(pair[0])) {
-      const messages = splitBlock(...pair)
-      covered = (messages.at(-1) as Pair)[0]
-      const isInside = ([key]: Pair) => Buffer.compare(key, gte) >= 0 && Buffer.compare(key, lt) < 0
-      rows.push(...messages.filter(isInside))
-    } else if (covered.length === 0 || Buffer.compare(pair[0], covered) > 0) rows.push(pair)
-  }
-  return rows
+/** How many at the end of `rows` have the numbers of a block. They descend, and all stand behind its key. */
+function lastInBlock(rows: readonly Pair[], block: Uint8Array): number {
+  const end = withNumber(block, readU64(block, numberAt) + blockRows)
+  return rows.length - 1 - rows.findLastIndex(([key]) => Buffer.compare(key, end) > 0)
 }

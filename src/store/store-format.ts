@@ -9,7 +9,7 @@ export const storeFormat = 2
 /**
  * This row is behind the rows of all groups (keys.ts). Its place and its single byte never change.
  */
-const formatKey = Uint8Array.of(0xff, 0xff, 0)
+export const formatKey = Uint8Array.of(0xff, 0xff, 0)
 
 /**
  * Returns the format of the store. A new one gets the newest. An older one keeps its format, so that the version before can
