@@ -24,7 +24,8 @@ export class LocalBackups implements WorldBackups {
   }
 
   async create(): Promise<string> {
-    const [admin = ''] = await this.#options.admins()
+    const [admin] = await this.#options.admins()
+    if (admin === undefined) throw new ChangeRefused('backup create: no node answers')
     const told = await this.#run(['create', this.#options.place, '--json'], admin)
     return (JSON.parse(told) as { id: string }).id
   }
