@@ -193,9 +193,9 @@ function facts(app: FastifyInstance, options: AdminOptions): void {
   get('/v1/nodes', (node) => node.nodes())
   get('/v1/tokens', () => ({ tokens: options.administration()?.tokens() ?? [] }))
   get('/v1/secret', () => options.administration()?.secret.report() ?? null)
-  get('/v1/digest', (node, _request, reply) => {
+  get('/v1/digest', (node, request, reply) => {
     takeTime(reply)
-    return node.digest()
+    return node.digest(groupIn(request))
   })
   get('/v1/clock', (node) => node.clock())
   get('/v1/vitals', (node) => node.vitals())
@@ -220,6 +220,13 @@ function topicIn({ query }: FastifyRequest): string {
   const { topic } = query as Record<string, unknown>
   if (typeof topic === 'string' && topic !== '' && topic.length <= maxTopicLength) return topic
   throw Object.assign(new Error('say which: ?topic=NAME'), { statusCode: 400 })
+}
+
+function groupIn({ query }: FastifyRequest): number | undefined {
+  const { group } = query as Record<string, unknown>
+  if (group === undefined) return undefined
+  if (typeof group === 'string' && /^\d{1,5}$/.test(group)) return Number(group)
+  throw Object.assign(new Error('say the number of a group: ?group=7'), { statusCode: 400 })
 }
 
 function changes(app: FastifyInstance, options: AdminOptions): void {

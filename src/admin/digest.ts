@@ -20,13 +20,14 @@ const restMs = 5_000
 /**
  * Makes digests of the replicated rows of each group on this node. Replicas that have applied the
  * same index have the same digest (I17). One report is made at a time, group after group; callers
- * who ask meanwhile get the same report.
+ * who ask for the same meanwhile get the same report.
  */
 export class Digests {
   readonly #groups: Pick<GroupHost, 'exactly' | 'statuses'>
   readonly #store: Store
   readonly #timers: Timers
-  #making: Promise<DigestReport> | null = null
+  /** By their groups; undefined: all. */
+  readonly #making = new Map<GroupId | undefined, Promise<DigestReport>>()
 
   constructor(deps: {
     groups: Pick<GroupHost, 'exactly' | 'statuses'>
@@ -38,16 +39,26 @@ export class Digests {
     this.#timers = deps.timers
   }
 
-  report(): Promise<DigestReport> {
-    this.#making ??= this.#make().finally(() => {
-      this.#making = null
-    })
-    return this.#making
+  /** Of all groups, or `only` of one. */
+  report(only?: GroupId): Promise<DigestReport> {
+    if (this.#wanted(only).length === 0) return Promise.resolve({ groups: [] })
+    const report =
+      this.#making.get(only) ??
+      Promise.allSettled(this.#making.values())
+        .then(() => this.#make(only))
+        .finally(() => this.#making.delete(only))
+    this.#making.set(only, report)
+    return report
   }
 
-  async #make(): Promise<DigestReport> {
+  #wanted(only: GroupId | undefined): GroupId[] {
+    const open = this.#groups.statuses().map(({ group }) => group)
+    return open.filter((group) => only === undefined || group === only)
+  }
+
+  async #make(only: GroupId | undefined): Promise<DigestReport> {
     const groups: GroupDigest[] = []
-    for (const { group } of this.#groups.statuses()) {
+    for (const group of this.#wanted(only)) {
       try {
         const digest = await this.#of(group)
         if (digest !== null) groups.push(digest)

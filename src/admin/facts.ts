@@ -24,7 +24,7 @@ export interface NodeFacts {
   /** From now on the node follows the clock of its machine, whatever other nodes say. */
   trustClock(): void
   /** Digests of the rows of every group, each at its own applied index. This reads all rows. */
-  digest(): Promise<DigestReport>
+  digest(group?: number): Promise<DigestReport>
   /** How all nodes are doing now. */
   vitals(): Promise<VitalsReport>
   /** Lets all nodes note for some seconds when publishes to the topic pass them, and returns their notes. */

@@ -78,7 +78,7 @@ export interface NodeFactsDeps {
   isDraining(): boolean
   readonly time: Pick<ClusterClock, 'now' | 'report' | 'trust'>
   idsAheadMs(): number
-  digest(): Promise<DigestReport>
+  digest(group?: number): Promise<DigestReport>
   vitals(): Promise<VitalsReport>
   trace: NodeFacts['trace']
   /** What nodes reported lately about the groups that they lead. */
@@ -309,8 +309,8 @@ export class NodeFactsReader implements NodeFacts {
     this.#of.time.trust()
   }
 
-  digest(): Promise<DigestReport> {
-    return this.#of.digest()
+  digest(group?: number): Promise<DigestReport> {
+    return this.#of.digest(group)
   }
 
   vitals(): Promise<VitalsReport> {

@@ -16,7 +16,7 @@ export const exitCodes = {
   },
   violated: {
     code: 6,
-    says: 'a measurement found a broken promise: an acknowledged message lost, twice, or out of place',
+    says: 'a measurement found a broken promise: an acknowledged message lost, twice, or out of place; replicas that differ',
   },
   format: {
     code: 7,

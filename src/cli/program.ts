@@ -6,6 +6,7 @@ import { appCommand } from './commands/app.ts'
 import { backupCommand } from './commands/backup.ts'
 import { chatCommand } from './commands/chat.ts'
 import { clockCommand } from './commands/clock.ts'
+import { compareCommand } from './commands/compare.ts'
 import { configCommand } from './commands/config.ts'
 import { importCommand } from './commands/import.ts'
 import { hooksCommand } from './commands/hooks.ts'
@@ -33,6 +34,7 @@ export const commands = [
   statusCommand,
   topCommand,
   doctorCommand,
+  compareCommand,
   traceCommand,
   profileCommand,
   nodesCommand,

@@ -72,7 +72,7 @@ export function nodeFactsOf(
     // As the node has read its files at its start: a later edit does not count yet.
     settings: sharedSettings(config.options, node.keys.clusterKey),
     startedAt: clock.monotonic(),
-    digest: () => digests.report(),
+    digest: (group) => digests.report(group),
     vitals: () => questions.vitals(),
     trace: (topic) => questions.trace(topic),
   })

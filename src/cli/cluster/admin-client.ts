@@ -17,6 +17,8 @@ import type { TraceReport } from '../../admin/trace.ts'
 import type { VitalsReport } from '../../admin/vitals.ts'
 import type {
   ClockFacts,
+  DigestReport,
+  GroupDigest,
   LocateReport,
   NodesReport,
   NodeStatus,
@@ -90,6 +92,8 @@ const lookEveryMs = 100
 
 /** A change waits for the meta leader, and perhaps for another node in between, ms. */
 const changeTimeoutMs = 9_000
+/** To read the rows of a group may take so long, ms. */
+const digestTimeoutMs = 3_600_000
 /** A node answers with these words to `setState`, and if messages were deleted already. All else that it sends is JSON or bytes. */
 const plainAnswers = ['active', 'draining', 'gone']
 
@@ -154,6 +158,13 @@ export class AdminClient {
     const path = `/v1/profile?kind=${kind}&seconds=${seconds}`
     const reply = await this.#call('GET', path, undefined, seconds * 1_000 + changeTimeoutMs)
     return (await this.#accepted(reply)).body as object
+  }
+
+  /** Null: the group is not open there now. Nodes up to 0.3.38 read all their groups for it. */
+  async digest(group: number): Promise<GroupDigest | null> {
+    const reply = await this.#call('GET', `/v1/digest?group=${group}`, undefined, digestTimeoutMs)
+    const { groups } = (await this.#accepted(reply)).body as DigestReport
+    return groups.find((it) => it.group === group) ?? null
   }
 
   async vitals(): Promise<VitalsReport> {

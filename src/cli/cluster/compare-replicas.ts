@@ -1,0 +1,42 @@
+import type { GroupDigest } from '../../admin/facts.ts'
+
+/** What the replicas of a group have said in one round, by the names of their nodes. Null: the group is not open there now. */
+export type DigestRound = ReadonlyMap<string, GroupDigest | null>
+
+export interface Comparison {
+  /** `open`: the replicas have not yet been seen at the same index. */
+  readonly result: 'equal' | 'different' | 'open'
+  /** Nodes whose rows are equal, the largest set first. Empty while it is `open`. */
+  readonly sets: readonly (readonly string[])[]
+}
+
+/**
+ * Judges the replicas of one group. Only digests of the same applied index can be compared, also if they are of different rounds.
+ * If A equals B at one index, and B equals C at another, all three count as equal.
+ */
+export function compareReplicas(rounds: readonly DigestRound[]): Comparison {
+  const byIndex = new Map<number, Map<string, Set<string>>>()
+  for (const [node, said] of rounds.flatMap((round) => [...round])) {
+    if (said === null) continue
+    const byDigest = byIndex.get(said.applied) ?? new Map<string, Set<string>>()
+    byDigest.set(said.digest, (byDigest.get(said.digest) ?? new Set<string>()).add(node))
+    byIndex.set(said.applied, byDigest)
+  }
+  const seen = [...byIndex.values()].map((it) => [...it.values()].map((set) => [...set].sort()))
+  const [fullest] = seen
+    .filter((sets) => sets.length > 1)
+    .sort((a, b) => b.flat().length - a.flat().length)
+  if (fullest !== undefined) {
+    return { result: 'different', sets: fullest.sort((a, b) => b.length - a.length) }
+  }
+  const nodes = [...(rounds[0]?.keys() ?? [])].sort()
+  const equal = new Set(nodes.slice(0, 1))
+  for (let pass = 1; pass < nodes.length; pass++) {
+    for (const set of seen.flat()) {
+      if (set.some((node) => equal.has(node))) for (const node of set) equal.add(node)
+    }
+  }
+  return equal.size === nodes.length
+    ? { result: 'equal', sets: [nodes] }
+    : { result: 'open', sets: [] }
+}

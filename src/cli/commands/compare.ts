@@ -1,0 +1,145 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import type { CommandModule } from 'yargs'
+import type { NodeStatus } from '../../admin/facts.ts'
+import type { AdminClient } from '../cluster/admin-client.ts'
+import { compareReplicas } from '../cluster/compare-replicas.ts'
+import type { Comparison, DigestRound } from '../cluster/compare-replicas.ts'
+import { findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
+import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
+import { askMembers } from '../cluster/members.ts'
+import { CommandFailed } from '../exit-codes.ts'
+import { print, printJson, printTable, ProgressLine } from '../output.ts'
+
+/** Replicas that people write to are seldom at the same index. So often a group is read at most, with pauses of so many ms. */
+const maxRounds = 10
+const pauseMs = 150
+
+interface DataNode {
+  readonly name: string
+  readonly admin: AdminClient
+  readonly status: NodeStatus
+}
+
+type ComparedGroup = Comparison & { readonly group: number }
+
+type Asked = Whereabouts & { readonly json: boolean; readonly group?: readonly number[] }
+
+export const compareCommand: CommandModule<object, Asked> = {
+  command: 'compare',
+  describe: 'check that the replicas of each group have the same rows; this reads all data',
+  builder: (y) =>
+    y
+      .options(whereaboutsOptions)
+      .option('group', { type: 'number', array: true, describe: 'only these groups' })
+      .option('json', { type: 'boolean', default: false, describe: 'print JSON' }) as never,
+  handler: async (argv) => {
+    const replicas = replicasOf(await dataNodes(findCluster(argv)))
+    const wanted = argv.group?.length ? [...new Set(argv.group)] : [...replicas.keys()]
+    const unknown = wanted.find((group) => !replicas.has(group))
+    if (unknown !== undefined) {
+      throw new CommandFailed('usage', `no node has a group ${unknown}; flotilla ring lists them`)
+    }
+    const line = new ProgressLine()
+    const groups: ComparedGroup[] = []
+    try {
+      for (const group of wanted.sort((a, b) => a - b)) {
+        line.progress(`group ${group}`, groups.length, wanted.length)
+        groups.push({ group, ...(await compared(group, replicas.get(group) ?? [])) })
+      }
+    } finally {
+      line.end()
+    }
+    if (argv.json) printJson({ groups })
+    else show(groups)
+    refuseUnequal(groups)
+  },
+}
+
+/** Throws CommandFailed unless all of them answer, with one version: two versions may write the row of meta differently. */
+async function dataNodes(known: readonly KnownNode[]): Promise<DataNode[]> {
+  const members = await askMembers(known, async (admin) => ({
+    admin,
+    status: await admin.status(),
+  }))
+  const nodes = members
+    .filter(({ report }) => report !== null && report.role !== 'edge')
+    .map(({ name, answer }): DataNode => {
+      if ('error' in answer) {
+        const cure = 'Each data node must run, and this machine must reach its admin address'
+        throw new CommandFailed('unhealthy', `${name}: ${answer.error}. ${cure}`)
+      }
+      // Its address may be 127.0.0.1 of another machine.
+      if (answer.value.status.node.name === name) return { name, ...answer.value }
+      const says = `${answer.value.admin.address} is another node than ${name} here`
+      throw new CommandFailed(
+        'unhealthy',
+        `${says}. Give it an admin address that this machine reaches`,
+      )
+    })
+  if (new Set(nodes.map(({ status }) => status.node.version)).size > 1) {
+    throw new CommandFailed(
+      'unhealthy',
+      'the nodes have different versions: finish the upgrade first',
+    )
+  }
+  return nodes
+}
+
+function replicasOf(nodes: readonly DataNode[]): Map<number, DataNode[]> {
+  const replicas = new Map<number, DataNode[]>()
+  for (const node of nodes) {
+    for (const { group } of node.status.groups) {
+      replicas.set(group, [...(replicas.get(group) ?? []), node])
+    }
+  }
+  return replicas
+}
+
+/** A difference is looked at until all replicas are in it, because the cure depends on which is the odd one. */
+async function compared(group: number, replicas: readonly DataNode[]): Promise<Comparison> {
+  const rounds: DigestRound[] = []
+  for (;;) {
+    const answers = replicas.map(
+      async ({ name, admin }) => [name, await admin.digest(group)] as const,
+    )
+    rounds.push(new Map(await Promise.all(answers)))
+    const comparison = compareReplicas(rounds)
+    if (comparison.sets.flat().length >= replicas.length || rounds.length === maxRounds)
+      return comparison
+    await pause(pauseMs)
+  }
+}
+
+function show(groups: readonly ComparedGroup[]): void {
+  const different = groups.filter(({ result }) => result === 'different')
+  if (different.length > 0) {
+    const rows = different.map(({ group, sets }) => [
+      group,
+      sets.map((it) => it.join(' = ')).join('  ≠  '),
+    ])
+    printTable(['group', 'replicas'], rows)
+    print()
+  }
+  const equal = groups.filter(({ result }) => result === 'equal')
+  const single = equal.filter(({ sets }) => sets[0]?.length === 1).length
+  const remark = single === 0 ? '' : `; but ${single} of them have only one`
+  print(`the replicas are equal in ${equal.length} of ${groups.length} groups${remark}`)
+}
+
+function refuseUnequal(groups: readonly ComparedGroup[]): void {
+  const open = groups.flatMap(({ group, result }) => (result === 'open' ? [group] : []))
+  const complaints =
+    open.length === 0
+      ? []
+      : [
+          `some groups were too busy or behind. In a quieter moment: flotilla compare --group ${open.join(' ')}`,
+        ]
+  if (groups.some(({ result }) => result === 'different')) {
+    const cure = 'Have the odd node refilled: docs/operating/running.md#replicas-that-differ'
+    throw new CommandFailed(
+      'violated',
+      [`replicas have different rows. ${cure}`, ...complaints].join('\n'),
+    )
+  }
+  if (complaints.length > 0) throw new CommandFailed('unhealthy', complaints.join('\n'))
+}
