@@ -40,6 +40,15 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
   #batch: NativeBatch | null = null
   /** Of the values since the last flush. */
   #writtenBytes = 0
+  /** Resolves when all flushes and compactions so far have ended. */
+  #turns: Promise<unknown> = Promise.resolve()
+  /** The flush that waits for its turn. Later calls share it. */
+  #nextFlush: Promise<void> | null = null
+  /**
+   * The last synced write. If it fails, this stays rejected until the database is closed. LevelDB itself takes further writes behind a
+   * record that it could not append, and drops them when it is opened next (its pull request 578). So such a write must fail, too.
+   */
+  #synced: Promise<void> = Promise.resolve()
 
   /**
    * Writes a batch whose keys and values are bytes already. abstract-level would copy, check and
@@ -62,6 +71,7 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
     }
     this.#writtenBytes += bytes
     await batch._write({ sync: false })
+    await this.#synced
     if (bytes > keptBatchBytes) return batch.close()
     batch._clear()
     this.#batch = batch
@@ -78,7 +88,12 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
    * A compaction that queues behind a write may count as done with it, and make no table. Then the synced write has to do, and it
    * may have gone to a new write-ahead log. Every compaction waits until the older one is a table, so a second one is enough.
    */
-  async flush(): Promise<void> {
+  flush(): Promise<void> {
+    return (this.#nextFlush ??= this.#inTurn(() => this.#flush()))
+  }
+
+  async #flush(): Promise<void> {
+    this.#nextFlush = null
     const key = this.#writtenBytes < busyBytes ? lastKey : lastKeyButOne
     this.#writtenBytes = 0
     await this.#compactAndSync(key)
@@ -86,8 +101,9 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
   }
 
   async #compactAndSync(key: Uint8Array): Promise<void> {
-    await this.compact(lastKey, lastKey)
-    await this.batch([{ type: 'del', key }], { ...viewsOnly, sync: true })
+    await (this as unknown as Underneath).compactRange(lastKey, lastKey)
+    const write = () => this.batch([{ type: 'del', key }], { ...viewsOnly, sync: true })
+    await (this.#synced = this.#synced.then(write))
   }
 
   #mayHaveOlderWal(): Promise<boolean> {
@@ -98,7 +114,22 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
   }
 
   compact(start: Uint8Array, end: Uint8Array): Promise<void> {
-    return (this as unknown as Underneath).compactRange(start, end)
+    return this.#inTurn(() => (this as unknown as Underneath).compactRange(start, end))
+  }
+
+  /**
+   * One flush or compaction at a time. LevelDB 1.20 ends the process if it cannot write a memtable, or sync, while it compacts a range
+   * that it was asked for, as on a full disk. Its makers cured that in 2024 (commit eb31d19).
+   */
+  #inTurn(task: () => Promise<void>): Promise<void> {
+    const done = this.#turns.then(task)
+    this.#turns = Promise.allSettled([done])
+    return done
+  }
+
+  override async close(): Promise<void> {
+    await super.close()
+    this.#synced = Promise.resolve()
   }
 
   /** Bytes that [start, end) takes in table files. */

@@ -113,7 +113,10 @@ test('a flush leaves no unsynced WAL, although LevelDB passes over its call for 
   // This fills the memtable, so the synced write of the flush goes to a new WAL.
   await db.batchAsIs([{ key: row(1).key, value: randomBytes(8 * 1024 * 1024) }])
   const [unsynced] = wals()
-  vi.spyOn(db, 'compact').mockResolvedValueOnce()
+  vi.spyOn(
+    db as unknown as { compactRange(): Promise<void> },
+    'compactRange',
+  ).mockResolvedValueOnce()
   await db.flush()
   const left = wals()
   await db.close()
