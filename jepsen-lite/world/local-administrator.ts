@@ -248,7 +248,10 @@ export class LocalAdministrator implements Administrator {
   async #run(command: readonly string[], about?: string, until?: RegExp): Promise<string> {
     if (command[0] !== 'users' && command[0] !== 'admin') this.#hasChanged = true
     const [admin] = await this.#members.admins(about)
-    if (admin === undefined) throw new ChangeRefused(`${command.join(' ')}: no node answers`)
+    if (admin === undefined) {
+      await sleep(pollMs) // callers try again at once
+      throw new ChangeRefused(`${command.join(' ')}: no node answers`)
+    }
     const where = ['--admin', admin, '--secret-file', this.#secretFile]
     return new Promise((resolve, reject) => {
       const child = execFile(

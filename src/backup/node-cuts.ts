@@ -11,7 +11,7 @@ import type { CutId, LedPartitions, RowsPage } from './cut-messages.ts'
 import type { Gate } from './gate.ts'
 import type { BackupPace } from './pace.ts'
 
-/** Cuts that a node keeps at a time. Above: refused. Each keeps LevelDB from removing old rows. */
+/** Cuts that a node keeps at a time. Above: refused. Each keeps LevelDB from deleting old files. */
 const maxCuts = 4
 /** A cut from which nobody has read for so long is given up, ms. */
 const idleMs = 120_000

@@ -31,7 +31,7 @@ export class LevelRows {
 
   /**
    * Opens one iterator for each of `all`, and they see the same moment. No snapshot of LevelDB is left open, as its binding
-   * would do: merges beside a snapshot bring removed rows back (STORE-11). An iterator needs it only while it is opened.
+   * would do: merges beside a snapshot bring removed rows back (decision 0030). An iterator needs it only while it is opened.
    */
   static open<const All extends readonly Options[]>(
     db: PlainLevel,

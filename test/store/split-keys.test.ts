@@ -59,7 +59,7 @@ async function rowsOf(view: StoreSnapshot): Promise<unknown[]> {
   return numbers(pairs)
 }
 
-describe('STORE-11: a row that is removed', () => {
+describe('a row that is removed', () => {
   test('while a view is open does not come back', async () => {
     const { store, dir } = await agedStore()
     const view = store.snapshot()
