@@ -24,6 +24,7 @@ import { inTurn } from '../session/requests-in-turn.ts'
 import { traceReport } from './trace.ts'
 import type { People } from './people.ts'
 import { profileRoutes } from './profile.ts'
+import { purgeRoutes, type Purges } from './purge-routes.ts'
 import { restorationRoutes } from './restoration-routes.ts'
 import { peopleRoutes } from './people-routes.ts'
 import type { MetricRegistry } from './metrics.ts'
@@ -57,6 +58,7 @@ export interface AdminOptions {
   administration(): Administration | undefined
   people(): People | undefined
   backups(): Backups | undefined
+  purges?(): Purges | undefined
   /** What a start waits for, for /readyz. Missing or null: only for its own work. */
   waitsFor?(): string | null
   readonly metrics: Pick<MetricRegistry, 'text' | 'contentType' | 'counter'>
@@ -245,6 +247,7 @@ function changes(app: FastifyInstance, options: AdminOptions): void {
   peopleRoutes(app, { people: () => options.people(), ...withToken })
   restorationRoutes(app, { people: () => options.people(), ...withToken })
   backupRoutes(app, { backups: () => options.backups(), ...withToken })
+  purgeRoutes(app, { purges: () => options.purges?.(), ...withToken })
   profileRoutes(app, withToken)
   changeRoutes(app, { administration: () => options.administration(), ...withToken })
 }

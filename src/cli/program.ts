@@ -15,6 +15,7 @@ import { fileCommand } from './commands/file.ts'
 import { keyCommand } from './commands/key.ts'
 import { nodesCommand } from './commands/nodes.ts'
 import { profileCommand } from './commands/profile.ts'
+import { purgeCommand } from './commands/purge.ts'
 import { ringCommand } from './commands/ring.ts'
 import { secretCommand } from './commands/secret.ts'
 import { serveCommand } from './commands/serve.ts'
@@ -48,6 +49,7 @@ export const commands = [
   ringCommand,
   topicCommand,
   fileCommand,
+  purgeCommand,
   chatCommand,
   configCommand,
   keyCommand,

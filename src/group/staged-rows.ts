@@ -12,6 +12,7 @@ import type { KeyRange, Store } from '../store/store.ts'
 const rowsPrefix = 0xfffd
 const markPrefix = 0xfffe
 export const prefixBytes = 4
+const allStaged = prefixRange(Uint8Array.of(rowsPrefix >>> 8, rowsPrefix & 0xff))
 
 /** Removes what an earlier attempt has gathered. */
 export async function clearStaging(store: Store, group: GroupId): Promise<void> {
@@ -24,10 +25,14 @@ export async function clearStaging(store: Store, group: GroupId): Promise<void> 
  * ever comes to remove them: the group may have moved elsewhere, or these rows keep the disk full.
  */
 export async function clearAllStaging(store: Store): Promise<void> {
-  const all = prefixRange(Uint8Array.of(rowsPrefix >>> 8, rowsPrefix & 0xff))
-  if ((await store.range({ ...all, limit: 1 })).length === 0) return
-  await store.deleteRange(all)
-  store.emptied?.(all)
+  if (!(await hasStagedRows(store))) return
+  await store.deleteRange(allStaged)
+  store.emptied?.(allStaged)
+}
+
+/** True if rows of any group are gathered. */
+export async function hasStagedRows(store: Store): Promise<boolean> {
+  return (await store.range({ ...allStaged, limit: 1 })).length > 0
 }
 
 /** Removes the mark: there is nothing to exchange any more. */

@@ -23,7 +23,7 @@ import { registerMessages } from './message-table.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { checkClusterFormat } from '../config/data-format.ts'
 import type { ClusterQuestions } from './cluster-questions.ts'
-import { nodeFactsOf } from './admin-side.ts'
+import { administrationOf, nodeFactsOf, purgesOf } from './admin-side.ts'
 import { deliverySideOf, type DeliverySide } from './delivery-side.ts'
 import { Expelled } from './expelled.ts'
 import type { NodeFactsReader } from '../admin/node-facts.ts'
@@ -37,7 +37,7 @@ import type { MetaLink } from '../placement/meta-link.ts'
 import type { Backups } from '../backup/backups.ts'
 import type { People } from '../admin/people.ts'
 import { peopleOf } from './people-side.ts'
-import { NodeAdministration } from '../admin/node-administration.ts'
+import type { NodeAdministration } from '../admin/node-administration.ts'
 import { backupSideOf, type BackupSide } from './backup-side.ts'
 import { openNode, type Opened } from './opened.ts'
 import { OwnLog } from './own-log.ts'
@@ -58,6 +58,7 @@ export class FlotillaNode implements RunningNode {
   readonly facts: NodeFactsReader
   readonly administration: NodeAdministration
   readonly people: People
+  readonly purges: RunningNode['purges']
   readonly debts: RunningNode['debts']
   readonly #config: NodeConfig
   readonly #deps: NodeDeps
@@ -149,7 +150,8 @@ export class FlotillaNode implements RunningNode {
     this.#files = filesOf({ ...this.#parts(opened), placement: this.#cluster.placement })
     const parts = { ...this.#parts(opened), files: this.#files, deliveries: this.#deliveries }
     this.#backups = backupSideOf(parts)
-    this.administration = this.#makeAdministration()
+    this.administration = administrationOf({ ...parts, cluster: this.#cluster })
+    this.purges = purgesOf(parts)
     const newUser = () => this.#mint.user()
     this.people = peopleOf({ ...parts, newUser })
     this.#mint = opened.mint
@@ -275,19 +277,6 @@ export class FlotillaNode implements RunningNode {
       topics: this.#topics,
       others: () => this.#others(),
     }
-  }
-
-  #makeAdministration(): NodeAdministration {
-    const { secrets, clock } = this.#deps
-    return new NodeAdministration({
-      meta: this.#meta,
-      config: this.#config,
-      clusterId: this.identity.clusterId,
-      secrets,
-      missing: () => this.#cluster.secrets.missing(),
-      reports: () => this.#cluster.placement.reports(),
-      clock,
-    })
   }
 
   #makeFacts(): ReturnType<typeof nodeFactsOf> {

@@ -292,6 +292,7 @@ export class NodeRun {
       administration: () => this.#node?.administration,
       people: () => this.#node?.people,
       backups: () => this.#node?.backups,
+      purges: () => this.#node?.purges,
       metrics: this.#metrics,
       consoleFolder: join(packageFolder(), 'dist/console'),
       waitsFor: () => this.#space!.reason,

@@ -3,6 +3,7 @@ import type { MetricValues } from '../admin/metrics.ts'
 import type { Administration } from '../admin/administration.ts'
 import type { Backups } from '../backup/backups.ts'
 import type { People } from '../admin/people.ts'
+import type { Purges } from '../admin/purge-routes.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { NodeFacts } from '../admin/facts.ts'
 import type { ClusterSecrets } from '../config/secret-versions.ts'
@@ -42,6 +43,7 @@ export interface RunningNode {
   readonly administration: Administration
   readonly people: People
   readonly backups: Backups
+  readonly purges: Purges
   readonly debts: NewConnectionsDeps['debts']
   /**
    * Lets go of the entities that nobody has needed since the last call, and of the rows that the store holds in memory.

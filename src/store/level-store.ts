@@ -1,5 +1,5 @@
 import { sometimes } from '../assert.ts'
-import type { Gauge, Logger, Metrics, Timers } from '../ports.ts'
+import type { Gauge, Logger, Timers } from '../ports.ts'
 import { unwatchedSpace, whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
 import { LastingLevel } from './lasting-level.ts'
@@ -14,6 +14,7 @@ import {
 } from './damage.ts'
 import { leftOutRows, readLife, restoreLife, writeLife } from './level-life.ts'
 import { cutTornManifest, readManifest } from './level-manifest.ts'
+import type { LevelStoreOptions } from './level-options.ts'
 import { keyAfter } from './keys.ts'
 import { hasLostWrites } from './level-records.ts'
 import { LevelRows } from './level-rows.ts'
@@ -21,6 +22,8 @@ import { LevelSnapshot, readRange } from './level-snapshot.ts'
 import { makeFolderInBackground } from './make-folder.ts'
 import { isNumbered, withBlocks, withoutBlocks } from './message-blocks.ts'
 import { PlainLevel, viewsOnly } from './plain-level.ts'
+import type { PurgeRun } from './purge-run.ts'
+import { purgeTables } from './purged-tables.ts'
 import { RemovedRanges } from './removed-ranges.ts'
 import type {
   KeyRange,
@@ -37,20 +40,6 @@ import { Scrub } from './scrub.ts'
 import { Space } from './space.ts'
 import { takeStoreFormat } from './store-format.ts'
 import { WriteQueue } from './write-queue.ts'
-
-export interface LevelStoreOptions {
-  /** Called once, at the first error of a write or a read. The process must end. */
-  readonly onFatal: (error: Error) => void
-  readonly metrics: Metrics
-  /** Missing: writes that may wait do not. */
-  readonly timers?: Timers
-  /** Where writes wait while the disk is full. Missing: a full disk is an error like any other. */
-  readonly space?: FreeSpace
-  /** Table files that LevelDB keeps open. Default 1,000. */
-  readonly openFiles?: number
-  /** True: a store of an older format gets the newest, and versions before this one cannot open it any more. */
-  readonly upgrade?: boolean
-}
 
 type Db = PlainLevel
 
@@ -276,6 +265,11 @@ export class LevelStore implements Store {
 
   emptied(range: KeyRange): void {
     this.#space.emptied(range)
+  }
+
+  purge(run: PurgeRun): Promise<void> {
+    const parts = { db: this.#db, lasting: this.#lasting, queue: this.#queue, space: this.#space }
+    return purgeTables({ ...parts, store: this, sweep: () => this.#scrub?.sweep() }, run)
   }
 
   scrub(timers: Timers, logger: Logger, isRefillable = () => true): void {

@@ -21,6 +21,9 @@ export interface Step {
   readonly conf: ConfAt | null
 }
 
+/** Has each of these groups cut up to its entry, or to its end if that is earlier. */
+export type CutGroups = (last: ReadonlyMap<GroupId, Index>) => Promise<void>
+
 export interface LogStats {
   readonly segments: number
   readonly segmentBytes: number
@@ -83,6 +86,11 @@ export interface Log {
    * returns nothing.
    */
   pinned?(): ReadonlyMap<GroupId, Index>
+  /**
+   * When this resolves, no file has a byte of the entries that were appended before the call. It calls `cut` twice, seldom more
+   * often. Appends go on meanwhile. One call at a time. A log without files has no such method.
+   */
+  purge?(cut: CutGroups): Promise<void>
   /**
    * Forgets entries and members of a group. Its term and vote stay, and how far its log had reached
    * (`GroupLog.owed`). The group may come back to this node, which must then neither vote a second

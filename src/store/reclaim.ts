@@ -77,6 +77,13 @@ export class Reclaim {
     )
   }
 
+  /** Resolves when the segments that are free now are gone, and what was being written again is queued. */
+  async settled(): Promise<void> {
+    this.consider()
+    await this.#busy
+    if (this.#ended) throw new Error('the log has ended')
+  }
+
   async end(): Promise<void> {
     this.#ended = true
     await this.#busy

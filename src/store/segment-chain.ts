@@ -32,7 +32,7 @@ export class SegmentChain {
   readonly #segments: Segment[]
   readonly #spares: SpareSegments | undefined
   /** Those that this run has made, and whose files have exactly the configured size. */
-  readonly #reusable = new WeakSet<Segment>()
+  #reusable = new WeakSet<Segment>()
   #next: Promise<NextFile | null> | null = null
   /** The disk has failed to allocate `#next`. */
   #failure: Error | null = null
@@ -43,6 +43,8 @@ export class SegmentChain {
   #offset = 0
   /** Behind `#offset` lie the frames of an earlier segment. */
   #hasOldRest = false
+  /** See `endSegment`. */
+  #isEnded = false
 
   /** `segments`: those of earlier runs. Without `spares` no file is used twice. Call `roll` before you write. */
   constructor(
@@ -87,7 +89,12 @@ export class SegmentChain {
    * than a segment gets one for itself.
    */
   fits(bytes: number): boolean {
-    return this.#offset + bytes <= this.#size
+    return this.#offset + bytes <= this.#size && !this.#isEnded
+  }
+
+  /** The next frame begins a segment in a new file. No file that exists then is used again. */
+  endSegment(): void {
+    this.#isEnded = true
   }
 
   /** The size of a frame of `bytes` at `offset` with its filler and seal: it ends with a sector, so no later write touches it (STORE-9). */
@@ -111,6 +118,7 @@ export class SegmentChain {
 
   /** Begins a new segment. `previousEnd`: where the one before it ends. */
   async roll(firstSequence: number, previousEnd: number, firstFrame: FirstFrame): Promise<void> {
+    if (this.#isEnded) await this.#dropUsedFiles()
     const number = this.#segments.length === 0 ? 1 : this.current.number + 1
     const size = this.#nextSize
     this.#hurry.abort()
@@ -138,6 +146,19 @@ export class SegmentChain {
     sometimes(isUsed, 'store: a segment began in the file of an old one')
   }
 
+  async #dropUsedFiles(): Promise<void> {
+    this.#isEnded = false
+    this.#reusable = new WeakSet()
+    this.#size = 0 // the next segment is small, because writes wait for it
+    this.#hurry.abort()
+    await this.#spares?.close()
+    const next = await this.#next
+    this.#next = null
+    if (next === null) return
+    await next.file.close()
+    await this.#disk.remove(next.name)
+  }
+
   /** The end of a file may stay unused each time. Texts that were deleted long ago must not last there. */
   async #zeroOldRest(): Promise<void> {
     const bytes = this.#size - this.#offset
@@ -150,13 +171,16 @@ export class SegmentChain {
     const { number, readers } = this.oldest
     assert(this.#segments.length > 1 && readers === 0, 'STORE-4', { number, readers })
     const oldest = this.#segments.shift() as Segment
+    let name = segmentName(number)
     if (this.#reusable.has(oldest) && this.#spares?.hasRoom === true) {
-      await this.#disk.rename(segmentName(number), newName(number))
+      name = newName(number)
+      await this.#disk.rename(segmentName(number), name)
       await this.#disk.syncDir()
-      return this.#spares.add(newName(number), oldest.file)
+      // The spares may have been dropped meanwhile.
+      if (this.#reusable.has(oldest)) return this.#spares.add(name, oldest.file)
     }
     await oldest.file.close()
-    await this.#disk.remove(segmentName(number))
+    await this.#disk.remove(name)
     await this.#disk.syncDir()
   }
 

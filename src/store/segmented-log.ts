@@ -1,5 +1,5 @@
 import { assert } from '../assert.ts'
-import type { GroupId } from '../ids/group-id.ts'
+import { metaGroup, type GroupId } from '../ids/group-id.ts'
 import type { Counter, Gauge } from '../ports.ts'
 import type { Entry, Index, Term } from '../raft/entry.ts'
 import type { Disk } from './disk.ts'
@@ -8,7 +8,7 @@ import { synced } from './disk.ts'
 import { unwatchedSpace } from './free-space.ts'
 import type { GroupLog } from './group-log.ts'
 import { ceilingFor, openHighWater, type HighWater } from './high-water.ts'
-import type { Log, LogStats, Step } from './log.ts'
+import type { CutGroups, Log, LogStats, Step } from './log.ts'
 import { LogBroken } from './log.ts'
 import type { SegmentedLogOptions } from './log-options.ts'
 import type { LogSlot, MemoryBound } from './log-slot.ts'
@@ -17,6 +17,7 @@ import { LogWriter } from './log-writer.ts'
 import { NodeDisk } from './node-disk.ts'
 import { PatientDisk } from './patient-disk.ts'
 import type { Position } from './position-index.ts'
+import { lastEntries, purgeSegments } from './purged-segments.ts'
 import { ReadBack } from './read-back.ts'
 import { Reclaim } from './reclaim.ts'
 import type { LogRecord } from './record.ts'
@@ -276,15 +277,14 @@ export class SegmentedLog implements Log {
   }
 
   pinned(): ReadonlyMap<GroupId, Index> {
-    const pinned = new Map<GroupId, Index>()
-    if (this.#chain.length <= manySegments) return pinned
+    if (this.#chain.length <= manySegments) return new Map()
     const count = Math.min(this.#chain.length - keptSegments, maxCutSegments)
-    const upTo = this.#chain.oldest.number + count - 1
-    for (const { id, positions } of this.#slots.values()) {
-      const found = positions.pinned(upTo)
-      if (found !== null) pinned.set(id, found.to)
-    }
-    return pinned
+    return lastEntries(this.#slots, this.#chain.oldest.number + count - 1)
+  }
+
+  purge(cut: CutGroups): Promise<void> {
+    const parts = { chain: this.#chain, reclaim: this.#reclaim, slots: this.#slots }
+    return purgeSegments({ ...parts, written: () => this.#written() }, cut)
   }
 
   stats(): LogStats {
@@ -306,6 +306,13 @@ export class SegmentedLog implements Log {
     } finally {
       await closeAll([this.#highWater, this.#chain, this.#disk])
     }
+  }
+
+  /** Writes a step that says nothing. A flush might never end, because others go on appending. */
+  #written(): Promise<void> {
+    if (this.#closing !== null) return Promise.reject(new Error('the log is closed'))
+    const step = { hardState: null, entries: [], snapshot: null, conf: null }
+    return new Promise((resolve) => this.append(this.groups()[0] ?? metaGroup, step, true, resolve))
   }
 
   #slot(id: GroupId): LogSlot {

@@ -94,6 +94,12 @@ export class Space {
     return { iterate: view.iterate.bind(view), close: () => view.close().finally(closed) }
   }
 
+  /** The result says how many of the views that are open now still are. */
+  openViews(): () => number {
+    const last = this.#lastView
+    return () => [...this.#views].filter((view) => view <= last).length
+  }
+
   /** Begins no further piece. */
   end(): void {
     this.#ended = true

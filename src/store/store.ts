@@ -1,4 +1,5 @@
 import type { Logger, Timers } from '../ports.ts'
+import type { PurgeRun } from './purge-run.ts'
 
 /**
  * Sets one key, or removes it if `value` is null. Do not change keys or values after you passed
@@ -105,6 +106,11 @@ export interface Store {
    * comes to the range takes as long as if they were there.
    */
   emptied?(range: KeyRange): void
+  /**
+   * When this resolves, no file has a value that was removed or replaced before the call. No read changes. It rewrites all
+   * files, and waits for the views that are open now. One call at a time. A store without this method has no files.
+   */
+  purge?(run: PurgeRun): Promise<void>
   /**
    * Verifies all files in the background from now on. Damage ends the node like any other, and the next start sets the files aside.
    * While the node is not `isRefillable`, it only tells of damage. A store without this method has no files.

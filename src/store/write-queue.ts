@@ -34,6 +34,7 @@ type Job =
   | { readonly kind: 'batch'; readonly writes: Write[]; bytes: number; readonly end: End }
   | Clear
   | { readonly kind: 'flush'; readonly end: End }
+  | { readonly kind: 'alone'; readonly task: () => Promise<void>; readonly end: End }
 
 /** A batch that has reached this size takes no more calls, bytes. A call is never split. */
 const maxBatchBytes = 4 * 1024 * 1024
@@ -144,6 +145,13 @@ export class WriteQueue {
     return this.#enter(job)
   }
 
+  /** Runs `task` between two batches, so no row changes while it reads. If it fails, so does the store. */
+  alone(task: () => Promise<void>): Promise<void> {
+    const job: Job = { kind: 'alone', task, end: new End() }
+    this.#jobs.push(job)
+    return this.#enter(job)
+  }
+
   /** Calls that wait for the same flush share it. */
   flush(): Promise<void> {
     let job = this.#jobs[this.#jobs.length - 1]
@@ -184,6 +192,7 @@ export class WriteQueue {
       }
       try {
         if (job.kind === 'batch') await this.#write(job)
+        else if (job.kind === 'alone') await job.task().then(job.end.resolve)
         else if (await this.#clearPiece(job)) {
           this.#clears.add(job)
           this.#jobs.push(job)

@@ -1,4 +1,5 @@
 import type { Backups } from '../../src/backup/backups.ts'
+import type { Purges } from '../../src/admin/purge-routes.ts'
 import type { People } from '../../src/admin/people.ts'
 import type { Administration } from '../../src/admin/administration.ts'
 import type { NodeFacts, Readiness } from '../../src/admin/facts.ts'
@@ -91,6 +92,7 @@ export function fakeNode(
         administration: idleAdministration,
         people: {} as People,
         backups: {} as Backups,
+        purges: {} as Purges,
         debts: {
           chargedMs: 0,
           charge() {},

@@ -13,6 +13,7 @@ import type {
 import type { NewSecret, SecretReport } from '../../admin/secret-rotation.ts'
 import type { KnownToken, NewToken } from '../../admin/administration.ts'
 import type { ProfileKind } from '../../admin/profile.ts'
+import type { PurgeReport } from '../../admin/purge-routes.ts'
 import type { TraceReport } from '../../admin/trace.ts'
 import type { VitalsReport } from '../../admin/vitals.ts'
 import type {
@@ -90,6 +91,8 @@ const lookEveryMs = 100
 
 /** A change waits for the meta leader, and perhaps for another node in between, ms. */
 const changeTimeoutMs = 9_000
+/** A node prepares a purge at once, unless it waits for others, ms. */
+const prepareTimeoutMs = 600_000
 /** A node answers with these words to `setState`, and if messages were deleted already. All else that it sends is JSON or bytes. */
 const plainAnswers = ['active', 'draining', 'gone']
 
@@ -166,6 +169,19 @@ export class AdminClient {
 
   async trustClock(): Promise<ClockFacts> {
     return (await this.#change('POST', '/v1/clock/trust')) as ClockFacts
+  }
+
+  async preparePurge(): Promise<Pick<PurgeReport, 'error'>> {
+    const reply = await this.#call('POST', '/v1/purge/prepare', undefined, prepareTimeoutMs)
+    return (await this.#accepted(reply)).body as Pick<PurgeReport, 'error'>
+  }
+
+  async startPurge(): Promise<PurgeReport> {
+    return (await this.#change('POST', '/v1/purge')) as PurgeReport
+  }
+
+  async purgeReport(): Promise<PurgeReport> {
+    return (await this.#get('/v1/purge', [200])) as PurgeReport
   }
 
   async locate(topic: string): Promise<LocateReport> {

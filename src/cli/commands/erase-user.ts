@@ -104,6 +104,7 @@ function report({ uid, changed, files, backups }: Erased, tally: Tally, json: bo
   say(
     `If a link between nodes was down or held up just now, their last messages may be left. Then repeat this command with ${uid} when all links work`,
   )
+  say('The disks of the nodes still hold the texts. To take them out: flotilla purge')
   say(
     'Other places with backups: run flotilla backup erase PLACE for each, also for those of a cluster from which this one was restored',
   )
