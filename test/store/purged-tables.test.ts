@@ -86,7 +86,6 @@ test('in pieces, while others write and read: all that was removed goes, and all
   expect(filesWith(join(dir, 'kept'), secret).length).toBeGreaterThan(16)
   let isDone = false
   const purged = store.purge(run).finally(() => (isDone = true))
-  // The first rows of tables, which the purge writes again, are among these.
   for (let n = 1; !isDone; n = (n + 7) % rows) {
     expected.set(n, Buffer.from(`new ${n}`))
     await Promise.all([store.write([put(n, `new ${n}`)]), store.get(key(n))])
@@ -98,6 +97,24 @@ test('in pieces, while others write and read: all that was removed goes, and all
   const isRight = ([at, value]: Uint8Array[]) =>
     expected.get(Buffer.from(at!).readUInt32BE(2))?.equals(value!)
   expect([found.length, found.every(isRight)]).toEqual([expected.size, true])
+})
+
+test('a row that is changed while the purge writes it again keeps the change', async () => {
+  const store = await open()
+  await store.write([put(1, 'old')])
+  let changed: Promise<void> | undefined
+  vi.spyOn(PlainLevel.prototype, 'getMany').mockImplementation(async function (
+    this: PlainLevel,
+    keys,
+  ) {
+    const values = await Promise.all(keys.map((it) => this.get(it as Uint8Array)))
+    changed ??= store.write([put(1, 'new')])
+    for (let n = 0; n < 20; n++) await this.get(key(1)) // time for it to pass, if it can
+    return values
+  })
+  await store.purge(run)
+  await changed
+  expect(String(await store.get(key(1)))).toBe('new')
 })
 
 test('a view that is open keeps its rows, and the purge waits for it', async () => {

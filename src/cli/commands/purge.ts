@@ -69,7 +69,9 @@ function show(nodes: readonly PurgedNode[]): void {
   for (const { node, error, leftovers } of nodes) {
     if (error === null) print(`${node} is purged`)
     for (const folder of leftovers)
-      print(`${node} still has ${folder}, which may hold deleted texts. Remove it by hand`)
+      print(
+        `${node} still has ${folder}, which may hold deleted texts. Remove it when all nodes are ready`,
+      )
   }
   say(
     'Not reached: backups, removed nodes, and free blocks of disks (docs/operating/moderation.md)',
