@@ -28,18 +28,25 @@ export interface LevelManifest {
   readonly tables: ReadonlySet<number>
   /** Those of them that LevelDB has not merged into others. */
   readonly inUse: ReadonlySet<number>
-  /** Keys with which one table has ended and the next has begun (split-keys.ts), as in {@link TableKeys}. */
+  /** Keys with which one table has ended and the next has begun (split-keys.ts), as {@link PlacedTable} has them. */
   readonly splitKeys: ReadonlySet<string>
 }
 
-/** The first and the last key of a table, with one character for each byte. */
-export type TableKeys = readonly [first: string, last: string]
+/** A table file, and where LevelDB has it. */
+export interface PlacedTable {
+  readonly number: number
+  readonly level: number
+  readonly bytes: number
+  /** Its first and its last key, with one character for each byte. */
+  readonly first: string
+  readonly last: string
+}
 
 /** One record of a manifest. A table that moves to another level is removed, and then added. */
 export interface ManifestEdit {
   oldestWal: number | null
   readonly removed: number[]
-  readonly added: [table: number, keys: TableKeys][]
+  readonly added: PlacedTable[]
 }
 
 /** Null: the store is new, or its manifest is missing or makes no sense, which LevelDB says itself. */
@@ -100,7 +107,7 @@ function sumOf(manifest: Buffer): Omit<LevelManifest, 'name' | 'wals'> | null {
       oldestWal = edit.oldestWal ?? oldestWal
       for (const table of edit.removed) inUse.delete(table)
       let before: string | null = null
-      for (const [table, [first, last]] of edit.added) {
+      for (const { number: table, first, last } of edit.added) {
         for (const set of [tables, inUse]) set.add(table)
         if (first === before) splitKeys.add(first)
         before = last
@@ -128,9 +135,8 @@ export function editOf(record: Buffer): ManifestEdit {
     if (tag === oldestWalTag) edit.oldestWal = reader.next()
     else if (tag === removedTableTag) edit.removed.push(tableBehindLevel(reader))
     else if (tag === newTableTag) {
-      const table = tableBehindLevel(reader)
-      number(reader) // its size
-      edit.added.push([table, [key(), key()]])
+      const [level, table, size] = [reader.next(), reader.next(), reader.next()]
+      edit.added.push({ number: table, level, bytes: size, first: key(), last: key() })
     } else if (pass === undefined) throw new RangeError(`the manifest has the unknown tag ${tag}`)
     else pass(reader)
   }

@@ -170,7 +170,7 @@ export class LevelStore implements Store {
         if (!dropped) await restoreLife(dir, life)
         throw error
       })
-      await rewriteSplitKeys(db, manifest?.splitKeys ?? [])
+      if (manifest !== null) await rewriteSplitKeys(db, manifest.splitKeys)
       sometimes(dropped, 'store: LevelDB left out rows of a damaged WAL')
       const doubtful = life.isDoubtful || dropped
       if (!doubtful) await whenFree(space, () => writeLife(dir, 'open'))

@@ -2,13 +2,14 @@ import { readdir } from 'node:fs/promises'
 import { keptTables } from './kept-tables.ts'
 import { keyAfter } from './keys.ts'
 import type { LastingLevel } from './lasting-level.ts'
+import type { PlacedTable } from './level-manifest.ts'
 import type { PlainLevel } from './plain-level.ts'
 import { PurgeFailed } from './purge-run.ts'
 import type { PurgeRun } from './purge-run.ts'
 import type { Space } from './space.ts'
+import { writeAgain } from './split-keys.ts'
 import type { Store } from './store.ts'
-import { TableLevels } from './table-levels.ts'
-import type { PlacedTable } from './table-levels.ts'
+import { TableList } from './table-list.ts'
 import type { WriteQueue } from './write-queue.ts'
 
 export interface PurgedStore {
@@ -36,31 +37,35 @@ const viewsCure = 'Purge again when backups and snapshots are through'
  * that, so its manifest and its folder must show it.
  */
 export async function purgeTables(parts: PurgedStore, run: PurgeRun): Promise<void> {
-  const { store, db, lasting, space } = parts
+  const { store, db, lasting } = parts
   const { openings } = lasting
-  const views = space.openViews()
-  await run.need(viewsMs, viewsCure, () =>
-    views() === 0 ? null : 'a backup, a snapshot or a digest that reads the store',
-  )
+  await endOfViews(parts, run)
   await emptyWals(parts, run)
-  const levels = new TableLevels(db.location)
-  const tables = [...(await levels.read()).values()].sort((a, b) => a.first.compare(b.first))
-  const end = tables.reduce<Buffer>(
-    (a, { last }) => (last.compare(a) > 0 ? last : a),
-    Buffer.alloc(0),
-  )
+  const list = new TableList(db.location)
+  await list.update()
+  const tables = list.placed().sort((a, b) => Number(a.first > b.first) - Number(a.first < b.first))
+  const end = tables.reduce((most, { last }) => (last > most ? last : most), '')
   run.totalBytes = bytesOf(tables)
   run.doneBytes = 0
   for (let at = 0; at < tables.length; at += tablesPerPiece) {
     const piece = tables.slice(at, at + tablesPerPiece)
-    await rewrite(parts, run, levels, piece, tables[at + tablesPerPiece]?.first ?? end)
+    await rewrite(parts, run, list, piece, tables[at + tablesPerPiece]?.first ?? end)
     run.doneBytes += bytesOf(piece)
   }
   // After a merge that has failed LevelDB refuses all writes, until it is opened anew.
   await store.sync()
   if (lasting.openings !== openings)
     throw new PurgeFailed('the disk was full meanwhile. Make space, and purge again')
-  await removeMerged(parts, run, levels)
+  await endOfViews(parts, run)
+  await removeMerged(parts, run, list)
+}
+
+/** Those that are open now keep the files that they have seen. */
+function endOfViews({ space }: PurgedStore, run: PurgeRun): Promise<void> {
+  const views = space.openViews()
+  return run.need(viewsMs, viewsCure, () =>
+    views() === 0 ? null : 'a backup, a snapshot or a digest that reads the store',
+  )
 }
 
 /** A sync may leave rows in a write-ahead log. Its table would come later, with removed rows beside their removals. */
@@ -78,32 +83,33 @@ async function emptyWals({ store, db }: PurgedStore, run: PurgeRun): Promise<voi
 async function rewrite(
   { store, db, lasting, queue, sweep }: PurgedStore,
   run: PurgeRun,
-  levels: TableLevels,
+  list: TableList,
   piece: readonly PlacedTable[],
-  last: Buffer,
+  last: string,
 ): Promise<void> {
   const { first } = piece[0]!
+  const [from, to] = [Buffer.from(first, 'latin1'), Buffer.from(last, 'latin1')]
   // A merge gives wrong rows a right checksum, and the only node of a cluster keeps no merged tables.
-  await store.verify({ gte: first, lt: keyAfter(last) })
+  await store.verify({ gte: from, lt: keyAfter(to) })
   if (store.damage !== undefined) {
     const cure = 'Restore a backup from before the damage: docs/operating/running.md'
     throw new PurgeFailed(`its store is damaged, and a purge would hide where. ${cure}`)
   }
   const look = async (): Promise<{ deepest: number; old: PlacedTable[] }> => {
-    const now = await levels.read()
+    await list.update()
     let deepest = 0
-    for (const it of now.values()) {
-      if (it.first.compare(last) <= 0 && it.last.compare(first) >= 0)
-        deepest = Math.max(deepest, it.level)
+    for (const it of list.placed()) {
+      if (it.first <= last && it.last >= first) deepest = Math.max(deepest, it.level)
     }
-    return { deepest, old: piece.filter(({ number }) => now.has(number)) }
+    return { deepest, old: piece.filter(({ number }) => list.has(number)) }
   }
   let before = await look()
   for (let attempt = 0; attempt < maxAttempts; attempt++) {
     run.check()
+    // LevelDB rewrites a table of the deepest level only if something from above falls into it.
     const keys = before.old.map((table) => table.first)
     await queue.alone(() => lasting.write(() => writeAgain(db, keys)))
-    await lasting.read(() => db.compact(first, last))
+    await lasting.read(() => db.compact(from, to))
     await sweep()
     const after = await look()
     // LevelDB has chosen the deepest level at the beginning. Its own merges may have taken an old value below that.
@@ -113,12 +119,6 @@ async function rewrite(
   throw new PurgeFailed('LevelDB does not rewrite its tables. Look at data/LOG, and purge again')
 }
 
-/** LevelDB rewrites a table of the deepest level only if something from above falls into it. This changes no row. */
-async function writeAgain(db: PlainLevel, keys: Uint8Array[]): Promise<void> {
-  const values = await db.getMany(keys)
-  await db.batchAsIs(keys.map((key, i) => ({ key, value: values[i] ?? null })))
-}
-
 /**
  * Waits until the tables that are no longer in use are gone, also those that were made on the way. LevelDB deletes one that was being
  * read only with its next merge or sync.
@@ -126,7 +126,7 @@ async function writeAgain(db: PlainLevel, keys: Uint8Array[]): Promise<void> {
 async function removeMerged(
   { store, db, sweep }: PurgedStore,
   run: PurgeRun,
-  levels: TableLevels,
+  list: TableList,
 ): Promise<void> {
   const dir = db.location
   // In this order: a table gets its link while it has its name.
@@ -135,8 +135,9 @@ async function removeMerged(
   await run.need(viewsMs, viewsCure, async () => {
     await store.sync()
     await sweep()
-    const [inUse, there] = [await levels.read(), await files()]
-    left = left.filter((table) => there.has(table) && !inUse.has(table))
+    await list.update()
+    const there = await files()
+    left = left.filter((table) => there.has(table) && !list.has(table))
     return left.length === 0 ? null : `${left.length} old table files that are still being read`
   })
 }

@@ -7,16 +7,17 @@ import { realSystem } from '../../src/node/system.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { keepTables } from '../../src/store/kept-tables.ts'
 import { groupRange, KeyWriter } from '../../src/store/keys.ts'
+import { LevelRows } from '../../src/store/level-rows.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { PlainLevel, viewsOnly } from '../../src/store/plain-level.ts'
 import { PurgeRun } from '../../src/store/purge-run.ts'
-import { TableLevels } from '../../src/store/table-levels.ts'
+import { TableList } from '../../src/store/table-list.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { filesWith, randomText } from './traces.ts'
 
 /** The real ones, for tests that replace them. */
 const compact = Reflect.get(PlainLevel.prototype, 'compact')
-const read = Reflect.get(TableLevels.prototype, 'read')
+const placed = Reflect.get(TableList.prototype, 'placed')
 
 let dir: string
 let secret: string
@@ -103,14 +104,9 @@ test('a row that is changed while the purge writes it again keeps the change', a
   const store = await open()
   await store.write([put(1, 'old')])
   let changed: Promise<void> | undefined
-  vi.spyOn(PlainLevel.prototype, 'getMany').mockImplementation(async function (
-    this: PlainLevel,
-    keys,
-  ) {
-    const values = await Promise.all(keys.map((it) => this.get(it as Uint8Array)))
+  vi.spyOn(LevelRows.prototype, 'confirm').mockImplementation(async () => {
     changed ??= store.write([put(1, 'new')])
-    for (let n = 0; n < 20; n++) await this.get(key(1)) // time for it to pass, if it can
-    return values
+    for (let n = 0; n < 20; n++) await store.get(key(1)) // time for it to pass, if it can
   })
   await store.purge(run)
   await changed
@@ -163,9 +159,8 @@ test('a piece is merged again if its rows have sunk deeper meanwhile', async () 
     if (key(1).equals(a)) merges++
     return compact.call(this, a, b)
   })
-  vi.spyOn(TableLevels.prototype, 'read').mockImplementation(async function (this: TableLevels) {
-    const tables = [...(await read.call(this))]
-    return new Map(tables.map(([n, it]) => [n, merges === 0 ? it : { ...it, level: 5 }]))
+  vi.spyOn(TableList.prototype, 'placed').mockImplementation(function (this: TableList) {
+    return placed.call(this).map((it) => (merges === 0 ? it : { ...it, level: 5 }))
   })
   await store.purge(run)
   expect(merges).toBe(2)
