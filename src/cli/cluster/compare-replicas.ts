@@ -1,4 +1,4 @@
-import type { GroupDigest } from '../../admin/facts.ts'
+import type { GroupDigest, GroupReport } from '../../admin/facts.ts'
 
 /** What the replicas of a group have said in one round, by the names of their nodes. Null: the group is not open there now. */
 export type DigestRound = ReadonlyMap<string, GroupDigest | null>
@@ -8,6 +8,28 @@ export interface Comparison {
   readonly result: 'equal' | 'different' | 'open'
   /** Nodes whose rows are equal, the largest set first. Empty while it is `open`. */
   readonly sets: readonly (readonly string[])[]
+}
+
+/** What a data node has said about itself. */
+export interface Holder {
+  readonly node: { readonly index: number }
+  readonly groups: readonly Pick<GroupReport, 'group' | 'voters' | 'last'>[]
+}
+
+/** A node must be compared if it has the group, or is one of its voters: one that starts or is refilled may not have opened it yet. */
+export function isReplica(holder: Holder, group: number, all: readonly Holder[]): boolean {
+  const reports = ({ groups }: Holder) => groups.filter((it) => it.group === group)
+  const isVoter = all.flatMap(reports).some(({ voters }) => voters.includes(holder.node.index))
+  return isVoter || reports(holder).length > 0
+}
+
+/**
+ * Null unless the node has applied all that it had in its log. After a loss of power it applies entries once more, and until it is
+ * through, its rows are ahead of its index.
+ */
+export function ifCaughtUp(said: GroupDigest | null, { groups }: Holder): GroupDigest | null {
+  const before = groups.find(({ group }) => group === said?.group)
+  return said !== null && before !== undefined && said.applied >= before.last ? said : null
 }
 
 /**
@@ -36,7 +58,7 @@ export function compareReplicas(rounds: readonly DigestRound[]): Comparison {
       if (set.some((node) => equal.has(node))) for (const node of set) equal.add(node)
     }
   }
-  return equal.size === nodes.length
+  return seen.length > 0 && equal.size === nodes.length
     ? { result: 'equal', sets: [nodes] }
     : { result: 'open', sets: [] }
 }

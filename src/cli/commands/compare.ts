@@ -1,10 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { CommandModule } from 'yargs'
 import type { NodeStatus } from '../../admin/facts.ts'
+import { metaGroup } from '../../ids/group-id.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
-import { compareReplicas } from '../cluster/compare-replicas.ts'
+import { compareReplicas, ifCaughtUp, isReplica } from '../cluster/compare-replicas.ts'
 import type { Comparison, DigestRound } from '../cluster/compare-replicas.ts'
-import { findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
+import { askAny, findCluster, reasonOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { askMembers } from '../cluster/members.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -33,18 +34,21 @@ export const compareCommand: CommandModule<object, Asked> = {
       .option('group', { type: 'number', array: true, describe: 'only these groups' })
       .option('json', { type: 'boolean', default: false, describe: 'print JSON' }) as never,
   handler: async (argv) => {
-    const replicas = replicasOf(await dataNodes(findCluster(argv)))
-    const wanted = argv.group?.length ? [...new Set(argv.group)] : [...replicas.keys()]
-    const unknown = wanted.find((group) => !replicas.has(group))
+    const known = findCluster(argv)
+    const nodes = await dataNodes(known)
+    const { partitions } = await askAny(known, (admin) => admin.ring())
+    const all: number[] = [metaGroup, ...partitions.map(({ partition }) => partition)]
+    const wanted = argv.group?.length ? [...new Set(argv.group)] : all
+    const unknown = wanted.find((group) => !all.includes(group))
     if (unknown !== undefined) {
-      throw new CommandFailed('usage', `no node has a group ${unknown}; flotilla ring lists them`)
+      throw new CommandFailed('usage', `there is no group ${unknown}; flotilla ring lists them`)
     }
     const line = new ProgressLine()
     const groups: ComparedGroup[] = []
     try {
       for (const group of wanted.sort((a, b) => a - b)) {
         line.progress(`group ${group}`, groups.length, wanted.length)
-        groups.push({ group, ...(await compared(group, replicas.get(group) ?? [])) })
+        groups.push({ group, ...(await compared(group, replicasOf(nodes, group))) })
       }
     } finally {
       line.end()
@@ -63,13 +67,12 @@ async function dataNodes(known: readonly KnownNode[]): Promise<DataNode[]> {
   }))
   const nodes = members
     .filter(({ report }) => report !== null && report.role !== 'edge')
-    .map(({ name, answer }): DataNode => {
-      if ('error' in answer) {
-        const cure = 'Each data node must run, and this machine must reach its admin address'
-        throw new CommandFailed('unhealthy', `${name}: ${answer.error}. ${cure}`)
-      }
-      // Its address may be 127.0.0.1 of another machine.
-      if (answer.value.status.node.name === name) return { name, ...answer.value }
+    .map(({ name, report, answer }): DataNode => {
+      if ('error' in answer) throw silent(name, answer.error)
+      // Its address may be 127.0.0.1 of another machine. Here a node of another cluster may have it, even with the same name.
+      const { node } = answer.value.status
+      const isOther = report?.up === true && report.bootId !== node.bootId
+      if (node.name === name && !isOther) return { name, ...answer.value }
       const says = `${answer.value.admin.address} is another node than ${name} here`
       throw new CommandFailed(
         'unhealthy',
@@ -85,24 +88,29 @@ async function dataNodes(known: readonly KnownNode[]): Promise<DataNode[]> {
   return nodes
 }
 
-function replicasOf(nodes: readonly DataNode[]): Map<number, DataNode[]> {
-  const replicas = new Map<number, DataNode[]>()
-  for (const node of nodes) {
-    for (const { group } of node.status.groups) {
-      replicas.set(group, [...(replicas.get(group) ?? []), node])
-    }
-  }
-  return replicas
+function replicasOf(nodes: readonly DataNode[], group: number): DataNode[] {
+  const all = nodes.map(({ status }) => status)
+  return nodes.filter(({ status }) => isReplica(status, group, all))
+}
+
+/** Throws CommandFailed if the node does not answer any more. */
+async function digestOf({ name, admin, status }: DataNode, group: number) {
+  const said = await admin.digest(group).catch((error: unknown) => {
+    throw silent(name, reasonOf(error))
+  })
+  return [name, ifCaughtUp(said, status)] as const
+}
+
+function silent(name: string, reason: string): CommandFailed {
+  const cure = 'Each data node must run, and this machine must reach its admin address'
+  return new CommandFailed('unhealthy', `${name}: ${reason}. ${cure}`)
 }
 
 /** A difference is looked at until all replicas are in it, because the cure depends on which is the odd one. */
 async function compared(group: number, replicas: readonly DataNode[]): Promise<Comparison> {
   const rounds: DigestRound[] = []
   for (;;) {
-    const answers = replicas.map(
-      async ({ name, admin }) => [name, await admin.digest(group)] as const,
-    )
-    rounds.push(new Map(await Promise.all(answers)))
+    rounds.push(new Map(await Promise.all(replicas.map((node) => digestOf(node, group)))))
     const comparison = compareReplicas(rounds)
     if (comparison.sets.flat().length >= replicas.length || rounds.length === maxRounds)
       return comparison
