@@ -24,6 +24,7 @@ export class LevelRows {
   /** No AbortSignal, because `level` would refuse to read once that is aborted. The binding only listens for the event. */
   readonly #signal = new EventTarget()
   readonly #iterator: LevelIterator
+  #wasRead = false
 
   private constructor(db: PlainLevel, options: Options) {
     this.#iterator = db.iterator({ ...options, signal: this.#signal as AbortSignal })
@@ -48,6 +49,7 @@ export class LevelRows {
 
   /** Up to `count` rows; none at the end. */
   next(count: number): Promise<Pair[]> {
+    this.#wasRead = true
     return this.#iterator.nextv(count)
   }
 
@@ -58,6 +60,7 @@ export class LevelRows {
 
   /** Ends the iterator where it is. Rejects if it has left out rows. */
   async confirm(): Promise<void> {
+    if (!this.#wasRead) return // it would look for its first row now, over all removed ones
     this.#signal.dispatchEvent(new Event('abort'))
     try {
       await this.#iterator.nextv(1)

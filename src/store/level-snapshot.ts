@@ -45,7 +45,8 @@ export interface LevelSnapshotDeps {
   readonly unreadable: (cause: unknown) => never
   /** Rejects if a file that holds rows of the range is damaged. */
   readonly verify: (range: KeyRange) => Promise<void>
-  readonly closed: () => void
+  /** Calls `closeView` when it is time. */
+  readonly release: (closeView: () => Promise<void>) => Promise<void>
 }
 
 /** Its rows go to other nodes and into backups, where damage would get a right checksum. So their files are verified first. */
@@ -54,12 +55,12 @@ export class LevelSnapshot implements StoreSnapshot {
   readonly #isLost: () => boolean
   readonly #unreadable: (cause: unknown) => never
   readonly #verify: LevelSnapshotDeps['verify']
-  readonly #closed: () => void
+  readonly #release: LevelSnapshotDeps['release']
   #closing: Promise<void> | null = null
 
-  constructor(db: PlainLevel, { isLost, unreadable, verify, closed }: LevelSnapshotDeps) {
+  constructor(db: PlainLevel, { isLost, unreadable, verify, release }: LevelSnapshotDeps) {
     this.#verify = verify
-    this.#closed = closed
+    this.#release = release
     this.#isLost = isLost
     this.#unreadable = (cause) => {
       if (isLost()) throw new ViewLost({ cause })
@@ -76,10 +77,10 @@ export class LevelSnapshot implements StoreSnapshot {
     chunk: (pairs: readonly Pair[]) => Promise<boolean>,
   ): Promise<void> {
     if (this.#isLost()) throw new ViewLost()
-    if (this.#closing !== null) throw new Error('the view is closed')
     const raw = rawRanges({ gte, lt }).map((range) => this.#readerOf(range, chunkBytes))
     const cursor = new RowCursor(raw, { gte, lt })
     for (let from = gte; ;) {
+      if (this.#closing !== null) throw new Error('the view is closed')
       const pairs = await cursor.next(maxPairsPerChunk).catch(this.#unreadable)
       const last = pairs?.at(-1)?.[0]
       if (pairs === null) {
@@ -106,7 +107,7 @@ export class LevelSnapshot implements StoreSnapshot {
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#view.close().then(this.#closed)
+    this.#closing ??= this.#release(() => this.#view.close())
     return this.#closing
   }
 }

@@ -1,8 +1,9 @@
 import { sometimes } from '../assert.ts'
-import type { Cancel, Gauge, Logger, Metrics, Timers } from '../ports.ts'
+import type { Gauge, Logger, Metrics, Timers } from '../ports.ts'
 import { clearPiece } from './clear-piece.ts'
 import { unwatchedSpace, whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
+import { HeldTables } from './held-tables.ts'
 import { LastingLevel } from './lasting-level.ts'
 import {
   hasStore,
@@ -73,9 +74,6 @@ const cacheBytes = 64 * 1024 * 1024
 /** What the splitting of blocks may take of a full disk, bytes. */
 const maxDoubledBytes = 8 * 1024 * 1024
 
-/** LevelDB deletes the files that a view has kept only when it makes another table. It is asked to after this time, ms. */
-const afterViewMs = 5_000
-
 /** A stop has a deadline, so it removes the links of kept tables for this long only, ms. The next start removes the rest. */
 const maxReleaseMs = 3_000
 
@@ -103,8 +101,7 @@ export class LevelStore implements Store {
   readonly #doubled: RemovedRanges
   #doubledBytes = 0
   #scrub: Scrub | null = null
-  readonly #timers: Timers | undefined
-  #afterView: Cancel | undefined
+  readonly #held: HeldTables
   #closing: Promise<void> | null = null
 
   private constructor(
@@ -116,7 +113,6 @@ export class LevelStore implements Store {
     this.format = format
     this.#dir = dir
     this.#db = db
-    this.#timers = options.timers
     this.#mergedTables = options.metrics.gauge(
       'store_merged_tables',
       'Table files that LevelDB has merged, and that take their space until they are verified',
@@ -138,6 +134,12 @@ export class LevelStore implements Store {
       },
       options,
     )
+    this.#held = new HeldTables({
+      dir,
+      timers: options.timers,
+      unused: async () => (await this.#scrub?.unused()) ?? [],
+      deleteUnused: () => db.deleteUnused(),
+    })
     // Merged tables take their space until they are verified.
     const sweep = () => this.#scrub?.sweep()
     this.#space = new Space(
@@ -343,17 +345,9 @@ export class LevelStore implements Store {
       isLost: () => this.#lasting.openings !== openings,
       unreadable: this.#unreadable,
       verify: (range) => this.#unlessEnded(this.#scrub?.checkOnce(range)),
-      closed: () => this.#viewClosed(),
+      release: (closeView) => this.#held.release(closeView),
     })
     return this.#space.watch(view)
-  }
-
-  #viewClosed(): void {
-    if (this.#closing !== null) return
-    this.#afterView ??= this.#timers?.after(afterViewMs, () => {
-      this.#afterView = undefined
-      this.sync().catch(() => {}) // it has called onFatal
-    })
   }
 
   close(): Promise<void> {
@@ -378,8 +372,7 @@ export class LevelStore implements Store {
 
   async #close(): Promise<void> {
     this.#space.end()
-    this.#afterView?.()
-    await this.#scrub?.close()
+    await Promise.all([this.#held.end(), this.#scrub?.close()])
     let flushed = !this.#queue.broken
     if (flushed) {
       await this.#queue.flush().catch((error: unknown) => {

@@ -117,6 +117,11 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
     return this.#inTurn(() => (this as unknown as Underneath).compactRange(start, end))
   }
 
+  /** LevelDB looks for files that nobody needs only when it has made a table. */
+  deleteUnused(): Promise<void> {
+    return this.compact(lastKey, lastKey)
+  }
+
   /**
    * One flush or compaction at a time. LevelDB 1.20 ends the process if it cannot write a memtable, or sync, while it compacts a range
    * that it was asked for, as on a full disk. Its makers cured that in 2024 (commit eb31d19).

@@ -81,6 +81,12 @@ export class Scrub {
     return this.#inTurn(() => this.#sweep())
   }
 
+  /** The table files that LevelDB does not use any more, or not yet. */
+  async unused(): Promise<number[]> {
+    await this.sweep()
+    return tablesAmong(await readdir(this.#deps.dir)).filter((table) => !this.#tables.has(table))
+  }
+
   /** Verifies all tables from which the rows of a range come. Resolves when it has reported what it found. */
   checkNow(range: KeyRange): Promise<void> {
     this.#verified.clear()
@@ -150,7 +156,7 @@ export class Scrub {
         this.#failed(error)
         return []
       })
-      const tables = all.filter((name) => name.endsWith('.ldb')).map((name) => parseInt(name, 10))
+      const tables = tablesAmong(all)
       // Otherwise a node that never runs for a whole round would never come to the last ones.
       const first = randomInt(tables.length + 1)
       for (const table of [...tables.slice(first), ...tables.slice(0, first)]) {
@@ -198,6 +204,10 @@ export class Scrub {
       if (!this.#isClosed) this.#cancelRound = this.#deps.timers.after(ms, resolve)
     })
   }
+}
+
+function tablesAmong(names: readonly string[]): number[] {
+  return names.filter((name) => name.endsWith('.ldb')).map((name) => parseInt(name, 10))
 }
 
 function nullIfGone(error: NodeJS.ErrnoException): null {

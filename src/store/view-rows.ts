@@ -7,19 +7,31 @@ import type { KeyRange, Pair } from './store.ts'
 /** A page ends behind the row that brings it above so many bytes, or with so many rows. */
 const pageBytes = 256 * 1024
 const pageRows = 4_096
-/** The first page after a seek is short, because the range may be. */
+/** The first page of a group is short, because the group may be. */
 const firstPageRows = 256
+/** The ends of so many pages are remembered in each group. Who goes back further reads the group from its start. */
+const maxMarks = 64
+/** Each key begins with its group. */
+const groupBytes = 2
 
 /**
  * All rows of LevelDB as they are at one moment, for any number of readers and ranges. They share one iterator, because a later
- * one would see a later moment. A seek holds up the event loop, so the last page is kept: who reads on needs none.
+ * one would see a later moment.
+ *
+ * A seek holds up the event loop until it finds a row: 0.4 s for a million removed ones. So it goes only where a row is: to the
+ * last one of an earlier page, or to the start of a group, where its applied index stands. From there rows are read in the
+ * background. That suits readers who begin near the start of a group, and go on about where they have stopped.
  */
 export class ViewRows {
   readonly #rows: LevelRows
-  /** `#page` has all rows from this key up to its last one, and the iterator stands behind that. Null: nothing is known. */
+  /** `#page` has all rows from this key up to its last one. Null: nothing is known. */
   #from: Uint8Array | null = null
   /** Empty: there are no further rows. */
   #page: Pair[] = []
+  /** The key of the last row that the iterator has given, if it still stands there. */
+  #standsAt: Uint8Array | undefined
+  /** The last keys of pages, by their groups. The newest come last. */
+  readonly #marks = new Map<string, Uint8Array[]>()
   #lastTurn: Promise<unknown> = Promise.resolve()
 
   constructor(db: PlainLevel) {
@@ -46,15 +58,9 @@ export class ViewRows {
   /** Rejects if rows were left out until now. LevelDB tells that at its last row, and remembers it over seeks. */
   confirm(): Promise<void> {
     return this.#inTurn(async () => {
-      const [from, last] = [this.#from, this.#page.at(-1)]
-      this.#from = null
+      this.#standsAt = undefined
       this.#rows.seek(formatKey)
       while ((await this.#rows.next(firstPageRows)).length > 0);
-      if (last !== undefined) {
-        this.#rows.seek(last[0])
-        await this.#rows.next(1)
-      }
-      this.#from = from
     })
   }
 
@@ -66,14 +72,35 @@ export class ViewRows {
 
   /** Afterwards the page has the first row from `key` on, if there is one. */
   async #turnTo(key: Uint8Array): Promise<void> {
-    const isAhead = this.#from !== null && Buffer.compare(this.#from, key) <= 0
-    const last = this.#page.at(-1)?.[0]
-    if (isAhead && (last === undefined || Buffer.compare(key, last) <= 0)) return
-    const isNext = isAhead && last !== undefined && Buffer.compare(key, keyAfter(last)) === 0
-    this.#from = null
-    if (!isNext) this.#rows.seek(key)
-    this.#page = await this.#rows.next(isNext ? pageRows : firstPageRows)
-    this.#from = key
+    while (!this.#isOnPage(key)) {
+      const mark = this.#markBefore(key)
+      const start = mark ?? key.subarray(0, groupBytes)
+      const isNext = start === this.#standsAt
+      this.#standsAt = undefined
+      if (!isNext) this.#rows.seek(start)
+      if (!isNext && mark !== undefined) await this.#rows.next(1)
+      this.#page = await this.#rows.next(mark === undefined ? firstPageRows : pageRows)
+      this.#from = mark === undefined ? start : keyAfter(mark)
+      this.#standsAt = this.#page.at(-1)?.[0]
+      if (this.#standsAt !== undefined) this.#mark(this.#standsAt)
+    }
+  }
+
+  #isOnPage(key: Uint8Array): boolean {
+    if (this.#from === null || Buffer.compare(key, this.#from) < 0) return false
+    const last = this.#page.at(-1)
+    return last === undefined || Buffer.compare(key, last[0]) <= 0
+  }
+
+  /** The nearest one in its group. */
+  #markBefore(key: Uint8Array): Uint8Array | undefined {
+    const before = this.#marks.get(groupOf(key))?.filter((it) => Buffer.compare(it, key) < 0)
+    return before?.sort((a, b) => Buffer.compare(a, b)).at(-1)
+  }
+
+  #mark(key: Uint8Array): void {
+    const earlier = this.#marks.get(groupOf(key)) ?? []
+    this.#marks.set(groupOf(key), [...earlier.slice(1 - maxMarks), key])
   }
 
   #inTurn<T>(task: () => Promise<T>): Promise<T> {
@@ -81,6 +108,10 @@ export class ViewRows {
     this.#lastTurn = result
     return result
   }
+}
+
+function groupOf(key: Uint8Array): string {
+  return key.subarray(0, groupBytes).join()
 }
 
 /** The place of the first row whose key is not below `key`. */
