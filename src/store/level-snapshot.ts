@@ -95,12 +95,12 @@ export class LevelSnapshot implements StoreSnapshot {
     await this.#view.confirm().catch(this.#unreadable)
   }
 
-  #readerOf({ gte, lt }: KeyRange, chunkBytes: number): RawRows {
+  #readerOf(range: KeyRange, chunkBytes: number): RawRows {
+    let last: Uint8Array | undefined
     return {
       next: async (count) => {
-        const rows = await this.#view.first({ gte, lt }, count, chunkBytes)
-        const last = rows.at(-1)
-        if (last !== undefined) gte = keyAfter(last[0])
+        const rows = await this.#view.rowsOf(range, last, count, chunkBytes)
+        last = rows.at(-1)?.[0] ?? last
         return rows
       },
     }

@@ -9,7 +9,7 @@ const pageBytes = 256 * 1024
 const pageRows = 4_096
 /** The first page of a group is short, because the group may be. */
 const firstPageRows = 256
-/** The ends of so many pages are remembered in each group. Who goes back further reads the group from its start. */
+/** The ends of so many pages are remembered in each group. A new reader who begins further back reads the group from its start. */
 const maxMarks = 64
 /** Each key begins with its group. */
 const groupBytes = 2
@@ -19,7 +19,7 @@ const groupBytes = 2
  * one would see a later moment.
  *
  * A seek holds up the event loop until it finds a row: 0.4 s for a million removed ones. So it goes only where a row is: to the
- * last one of an earlier page, or to the start of a group, where its applied index stands. From there rows are read in the
+ * last one of the reader or of an earlier page, or to the start of a group, where its applied index stands. From there rows are read in the
  * background. That suits readers who begin near the start of a group, and go on about where they have stopped.
  */
 export class ViewRows {
@@ -38,11 +38,20 @@ export class ViewRows {
     ;[this.#rows] = LevelRows.open(db, [{ highWaterMarkBytes: pageBytes }])
   }
 
-  /** The first rows of a range: up to `count`, and none behind the one that brings them above `maxBytes`. None: it has none. */
-  first({ gte, lt }: KeyRange, count: number, maxBytes: number): Promise<Pair[]> {
+  /**
+   * The first rows of a range: up to `count`, and none behind the one that brings them above `maxBytes`. None: it has none.
+   * `last`: the key of the row that this reader was given last. It goes on behind that.
+   */
+  rowsOf(
+    range: KeyRange,
+    last: Uint8Array | undefined,
+    count: number,
+    maxBytes: number,
+  ): Promise<Pair[]> {
+    const { gte, lt } = last === undefined ? range : { gte: keyAfter(last), lt: range.lt }
     if (Buffer.compare(gte, lt) >= 0) return Promise.resolve([])
     return this.#inTurn(async () => {
-      await this.#turnTo(gte)
+      await this.#turnTo(gte, last)
       const found: Pair[] = []
       let bytes = 0
       for (let at = firstFrom(this.#page, gte); found.length < count && bytes <= maxBytes; at++) {
@@ -71,9 +80,10 @@ export class ViewRows {
   }
 
   /** Afterwards the page has the first row from `key` on, if there is one. */
-  async #turnTo(key: Uint8Array): Promise<void> {
+  async #turnTo(key: Uint8Array, rowBefore: Uint8Array | undefined): Promise<void> {
     while (!this.#isOnPage(key)) {
-      const mark = this.#markBefore(key)
+      const mark = rowBefore ?? this.#markBefore(key)
+      rowBefore = undefined
       const start = mark ?? key.subarray(0, groupBytes)
       const isNext = start === this.#standsAt
       this.#standsAt = undefined

@@ -70,6 +70,25 @@ test('a view never seeks into removed rows, over which the event loop would have
   expect(seek.mock.calls.map(([key]) => hex(key)).filter((it) => !harmless.has(it))).toEqual([])
 })
 
+test('a slow reader of a view does not begin anew because a fast one has passed it', async () => {
+  const { store } = await open()
+  const page = Buffer.alloc(300_000)
+  await store.write(Array.from({ length: 80 }, (_, n) => ({ key: message(1, n + 1), value: page })))
+  const view = store.snapshot()
+  const seek = vi.spyOn(LevelRows.prototype, 'seek')
+  let rows = 0
+  await view.iterate(groupRange(1), 1_000, async (pairs) => {
+    rows += pairs.length
+    if (rows !== 5) return true
+    await view.iterate(groupRange(1), 1_000, async () => true)
+    seek.mockClear()
+    return true
+  })
+  await view.close()
+  expect(rows).toBe(80)
+  expect(seek.mock.calls.map(([key]) => hex(key))).toEqual([message(1, 5), formatKey].map(hex))
+})
+
 test('a page of the newest messages does not look at the far end of its range', async () => {
   const { store } = await open()
   const all = Array.from({ length: 200 }, (_, n) => message(1, n + 1))
