@@ -1,8 +1,9 @@
 import { sometimes } from '../assert.ts'
-import type { Cancel, Gauge, Logger, Timers } from '../ports.ts'
+import type { Gauge, Logger, Timers } from '../ports.ts'
 import { clearPiece } from './clear-piece.ts'
 import { unwatchedSpace, whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
+import { HeldTables } from './held-tables.ts'
 import { LastingLevel } from './lasting-level.ts'
 import {
   hasStore,
@@ -62,9 +63,6 @@ const cacheBytes = 64 * 1024 * 1024
 /** What the splitting of blocks may take of a full disk, bytes. */
 const maxDoubledBytes = 8 * 1024 * 1024
 
-/** LevelDB deletes the files that a view has kept only when it makes another table. It is asked to after this time, ms. */
-const afterViewMs = 5_000
-
 /** A stop has a deadline, so it removes the links of kept tables for this long only, ms. The next start removes the rest. */
 const maxReleaseMs = 3_000
 
@@ -92,8 +90,7 @@ export class LevelStore implements Store {
   readonly #doubled: RemovedRanges
   #doubledBytes = 0
   #scrub: Scrub | null = null
-  readonly #timers: Timers | undefined
-  #afterView: Cancel | undefined
+  readonly #held: HeldTables
   #closing: Promise<void> | null = null
 
   private constructor(
@@ -105,7 +102,6 @@ export class LevelStore implements Store {
     this.format = format
     this.#dir = dir
     this.#db = db
-    this.#timers = options.timers
     this.#mergedTables = options.metrics.gauge(
       'store_merged_tables',
       'Table files that LevelDB has merged, and that take their space until they are verified',
@@ -127,6 +123,12 @@ export class LevelStore implements Store {
       },
       options,
     )
+    this.#held = new HeldTables({
+      dir,
+      timers: options.timers,
+      unused: async () => (await this.#scrub?.unused()) ?? [],
+      deleteUnused: () => db.deleteUnused(),
+    })
     // Merged tables take their space until they are verified.
     const sweep = () => this.#scrub?.sweep()
     this.#space = new Space(
@@ -337,17 +339,9 @@ export class LevelStore implements Store {
       isLost: () => this.#lasting.openings !== openings,
       unreadable: this.#unreadable,
       verify: (range) => this.#unlessEnded(this.#scrub?.checkOnce(range)),
-      closed: () => this.#viewClosed(),
+      release: (closeView) => this.#held.release(closeView),
     })
     return this.#space.watch(view)
-  }
-
-  #viewClosed(): void {
-    if (this.#closing !== null) return
-    this.#afterView ??= this.#timers?.after(afterViewMs, () => {
-      this.#afterView = undefined
-      this.sync().catch(() => {}) // it has called onFatal
-    })
   }
 
   close(): Promise<void> {
@@ -372,8 +366,7 @@ export class LevelStore implements Store {
 
   async #close(): Promise<void> {
     this.#space.end()
-    this.#afterView?.()
-    await this.#scrub?.close()
+    await Promise.all([this.#held.end(), this.#scrub?.close()])
     let flushed = !this.#queue.broken
     if (flushed) {
       await this.#queue.flush().catch((error: unknown) => {
