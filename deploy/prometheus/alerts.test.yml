@@ -278,6 +278,19 @@ tests:
               summary: n1 removes no unused files, because a partition does not answer it
               cure: '`flotilla doctor` names the partition. Bring back its nodes, or the links to them. Until then such files count for the quotas.'
   - interval: 1m
+    name: the manifest of a store grows
+    input_series:
+      - { series: 'flotilla_store_manifest_bytes{node="n1"}', values: 0+10000000x30 }
+    alert_rule_test:
+      - { eval_time: 25m, alertname: FlotillaNeedsRestart }
+      - eval_time: 30m
+        alertname: FlotillaNeedsRestart
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: n1 has written so much since its start that the next one will be slow
+              cure: 'Restart it, one node at a time. That shortens a file of its store, with 2 GiB of which it could not start any more.'
+  - interval: 1m
     name: clients get errors for a moment, and later for good, while all nodes are ready
     input_series:
       - { series: 'flotilla_publishes_stored_total{node="n1"}', values: 0+60x10 600+0x10 }

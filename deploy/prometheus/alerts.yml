@@ -171,6 +171,12 @@ groups:
         annotations:
           summary: '{{ $labels.node }} has found damaged copies of files'
           cure: Check its disk. It replaces them by itself if other nodes have the good bytes; docs/operating/files.md has more.
+      - alert: FlotillaNeedsRestart
+        expr: flotilla_store_manifest_bytes > 256 * 1024 * 1024
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} has written so much since its start that the next one will be slow'
+          cure: 'Restart it, one node at a time. That shortens a file of its store, with 2 GiB of which it could not start any more.'
       - alert: FlotillaUnusedFilesStay
         expr: increase(flotilla_files_sweeps_postponed_total[30m]) > 0
         for: 1h

@@ -43,9 +43,17 @@ export async function keepTable(dir: string, table: number): Promise<boolean> {
 }
 
 export async function keptTables(dir: string): Promise<number[]> {
+  return (await linksIn(dir)).filter((name) => /^\d+$/.test(name)).map(Number)
+}
+
+/** The same, and those that have a name there because a view has held them (held-tables.ts). */
+export async function linkedTables(dir: string): Promise<number[]> {
+  return (await linksIn(dir)).filter((name) => /^\d/.test(name)).map((name) => parseInt(name, 10))
+}
+
+async function linksIn(dir: string): Promise<string[]> {
   const folder = join(dir, folderName)
-  const names = existsSync(folder) ? await readdir(folder) : []
-  return names.filter((name) => /^\d+$/.test(name)).map(Number)
+  return existsSync(folder) ? readdir(folder) : []
 }
 
 /** The kept files of a store that is not open whose tables LevelDB has merged into others, as {@link keptName} has them. */

@@ -37,7 +37,7 @@ import type {
   StoreSnapshot,
 } from './store.ts'
 import { StoreBroken, ViewLost } from './store.ts'
-import { Scrub } from './scrub.ts'
+import { Scrub, scrubGauges, type ScrubDeps } from './scrub.ts'
 import { Space } from './space.ts'
 import { rewriteSplitKeys } from './split-keys.ts'
 import { takeStoreFormat } from './store-format.ts'
@@ -78,7 +78,7 @@ export class LevelStore implements Store {
   #doubtful: boolean
   readonly #dir: string
   readonly #db: Db
-  readonly #mergedTables: Gauge
+  readonly #scrubbed: Pick<ScrubDeps, 'merged' | 'manifest'>
   readonly #isDamaged: Gauge
   #damage: string | undefined
   readonly #lasting: LastingLevel
@@ -102,10 +102,7 @@ export class LevelStore implements Store {
     this.format = format
     this.#dir = dir
     this.#db = db
-    this.#mergedTables = options.metrics.gauge(
-      'store_merged_tables',
-      'Table files that LevelDB has merged, and that take their space until they are verified',
-    )
+    this.#scrubbed = scrubGauges(options.metrics)
     this.#isDamaged = options.metrics.gauge(
       'store_damaged',
       '1 if this node has gone on with a damaged table file, because no other node could refill it',
@@ -287,7 +284,7 @@ export class LevelStore implements Store {
     this.#scrub ??= new Scrub({
       dir: this.#dir,
       timers,
-      merged: this.#mergedTables,
+      ...this.#scrubbed,
       // A merged table that is damaged would keep the node from starting.
       keepsTables: isRefillable,
       damaged: (fault) => {

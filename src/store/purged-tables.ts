@@ -1,5 +1,5 @@
 import { readdir } from 'node:fs/promises'
-import { keptTables } from './kept-tables.ts'
+import { linkedTables } from './kept-tables.ts'
 import { keyAfter } from './keys.ts'
 import type { LastingLevel } from './lasting-level.ts'
 import type { PlacedTable } from './level-manifest.ts'
@@ -130,7 +130,8 @@ async function removeMerged(
 ): Promise<void> {
   const dir = db.location
   // In this order: a table gets its link while it has its name.
-  const files = async () => new Set([...(await numbersOf(dir, '.ldb')), ...(await keptTables(dir))])
+  const files = async () =>
+    new Set([...(await numbersOf(dir, '.ldb')), ...(await linkedTables(dir))])
   let left = [...(await files())]
   await run.need(viewsMs, viewsCure, async () => {
     await store.sync()

@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto'
 import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import type { Cancel, Gauge, Timers } from '../ports.ts'
+import type { Cancel, Gauge, Metrics, Timers } from '../ports.ts'
 import { keepTable, keptName, keptTables, readMerged } from './kept-tables.ts'
 import { tableName } from './level-manifest.ts'
 import type { KeyRange } from './store.ts'
@@ -32,12 +32,27 @@ export interface ScrubDeps {
   readonly timers: Timers
   /** How many merged tables wait to be verified. */
   readonly merged: Gauge
+  /** The size of LevelDB's manifest, bytes. */
+  readonly manifest: Gauge
   /** False: no new table is kept for now. */
   keepsTables(): boolean
   /** `fault` names file and block. Unless this closes the scrub, that goes on as if the file were whole. */
   damaged(fault: string): void
   /** The folder cannot be read, or takes no hard links. The scrub goes on later. Not called again for the same code of error. */
   failed(error: unknown): void
+}
+
+export function scrubGauges(metrics: Metrics): Pick<ScrubDeps, 'merged' | 'manifest'> {
+  return {
+    merged: metrics.gauge(
+      'store_merged_tables',
+      'Table files that LevelDB has merged, and that take their space until they are verified',
+    ),
+    manifest: metrics.gauge(
+      'store_manifest_bytes',
+      'Size of the list of table files of LevelDB, which grows until the node starts again',
+    ),
+  }
 }
 
 /**
@@ -131,6 +146,7 @@ export class Scrub {
 
   async #sweep(): Promise<void> {
     await this.#tables.update()
+    this.#deps.manifest.set(this.#tables.manifestBytes)
     const merged = [...this.#kept].filter((table) => !this.#tables.has(table))
     let waiting = merged.length
     this.#deps.merged.set(waiting)

@@ -37,8 +37,8 @@ interface Rewrite {
  * for ever (measured: 43 of 72 MiB after everything was removed). One range at a time is rewritten,
  * in pieces, so that a sync of the store waits for one piece at most.
  *
- * LevelDB keeps all that was removed after its oldest view was opened, and would not rewrite those files a second time.
- * So a range waits until such views are closed.
+ * A view keeps the files that it has seen, so a rewrite would only take more space. A range waits until the views are closed that
+ * were open when its rows were removed.
  */
 export class Space {
   readonly #target: SpaceTarget

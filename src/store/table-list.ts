@@ -37,6 +37,11 @@ export class TableList {
     }
   }
 
+  /** The size of the manifest at the last `update`. */
+  get manifestBytes(): number {
+    return this.#known
+  }
+
   has(table: number): boolean {
     return this.#tables.has(table)
   }

@@ -54,6 +54,7 @@ const versions = [
   '0.3.36',
   '0.3.37',
   '0.3.38',
+  '0.3.39',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */

@@ -299,3 +299,16 @@ test('the list of tables follows a manifest of many blocks, and an opening', asy
   }
   await db.close()
 })
+
+test('a gauge has the size of the manifest', async () => {
+  const gauges = new Map<string, number>()
+  const gauge = (name: string) => ({ set: (value: number) => void gauges.set(name, value) })
+  const metrics = { ...noMetrics, gauge } as typeof noMetrics
+  const store = await LevelStore.open(dir, { onFatal: (error) => void fatal.push(error), metrics })
+  store.scrub(new VirtualTime(), silentLogger)
+  await fill(store, [1])
+  await store.verify(everything)
+  const { size } = statSync(join(dir, await manifestName(dir)))
+  await store.close()
+  expect(gauges.get('store_manifest_bytes')).toBe(size)
+})

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { link, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
@@ -123,6 +123,20 @@ test('a view that is open keeps its rows, and the purge waits for it', async () 
   await view.close()
   await purged
   expect(filesWith(dir, secret)).toEqual([])
+})
+
+test('so it does for the second name of a table that a view has held', async () => {
+  const store = await open()
+  await store.write([put(1, secret), del(1)])
+  await store.sync()
+  const table = (await readdir(dir)).find((name) => name.endsWith('.ldb'))!
+  const held = join(dir, 'kept', `${parseInt(table, 10)}.held`)
+  await mkdir(join(dir, 'kept'))
+  await link(join(dir, table), held)
+  const purged = store.purge(run)
+  await vi.waitUntil(() => run.waitsFor?.includes('old table files'), 30_000)
+  await rm(held)
+  await purged
 })
 
 test('so it does for a table that is merged, and still being read', async () => {

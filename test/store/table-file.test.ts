@@ -10,7 +10,7 @@ import { storeFolder } from '../../src/store/folders.ts'
 import { groupRange } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { busyBytes } from '../../src/store/plain-level.ts'
-import { Scrub } from '../../src/store/scrub.ts'
+import { Scrub, scrubGauges } from '../../src/store/scrub.ts'
 import { soundCopyOf } from '../../src/store/sound-copy.ts'
 import { StoreBroken } from '../../src/store/store.ts'
 import { checkTable } from '../../src/store/table-file.ts'
@@ -108,7 +108,7 @@ test('the scrub finds it in a store that runs', async () => {
   const scrub = new Scrub({
     dir,
     timers: time,
-    merged: noMetrics.gauge('merged', ''),
+    ...scrubGauges(noMetrics),
     keepsTables: () => true,
     damaged: (it) => void faults.push(it),
     failed,
