@@ -2,7 +2,7 @@ import { assert } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Index, RaftId } from '../raft/entry.ts'
 import type { Log } from '../store/log.ts'
-import { PurgeFailed } from '../store/purge-run.ts'
+import { PurgeFailed, refuseDamage } from '../store/purge-run.ts'
 import type { PurgeRun } from '../store/purge-run.ts'
 import type { Store } from '../store/store.ts'
 import type { Group } from './group.ts'
@@ -11,6 +11,7 @@ import type { Group } from './group.ts'
 const catchUpMs = 60_000
 /** For followers that lack entries which are to be cut, ms. Above: they get snapshots. */
 export const followersMs = 10_000
+const allRows = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff, 0xff, 0xff) }
 const catchUpCure = 'flotilla doctor says what helps. Then purge again'
 
 /** Resolves when the groups have applied here all that was committed at the call. */
@@ -34,7 +35,14 @@ export interface PurgedGroups {
 
 /** Takes all entries that the log has now off the disk, when they are applied. */
 export async function purgeLog(deps: PurgedGroups, run: PurgeRun): Promise<void> {
+  if (hasEveryEntry(deps.log)) await refuseDamage(deps.store, allRows)
   await deps.log.purge?.((last) => cut(deps, last, run))
+}
+
+/** Such a log can make a damaged store anew, and may be all that can. */
+function hasEveryEntry(log: Log): boolean {
+  const logs = log.groups().map((id) => log.group(id))
+  return logs.every(({ isFromStart, marker }) => isFromStart || marker.index === 0)
 }
 
 async function cut(
@@ -59,6 +67,7 @@ async function cut(
   await store.sync()
   run.check()
   for (const { group, upTo } of cuts) {
+    if (upTo < group.log.firstIndex()) continue // a snapshot has come meanwhile
     const applied = group.machine.applied()
     assert(upTo <= applied, 'GROUP-5', { group: group.id, upTo, applied })
     log.compact(group.id, upTo)

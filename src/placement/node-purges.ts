@@ -1,4 +1,5 @@
 import type { PurgeReport, Purges } from '../admin/purge-routes.ts'
+import { BrokenInvariant } from '../assert.ts'
 import type { ChatLimits } from '../chat/entity.ts'
 import type { Hub } from '../edge/hub.ts'
 import { asError } from '../errors.ts'
@@ -33,6 +34,8 @@ export interface NodePurgesDeps {
   readonly clock: Clock
   readonly timers: Timers
   readonly logger: Logger
+  /** Ends the node. */
+  readonly fatal: (error: unknown) => void
 }
 
 /** For messages to other partitions, and for rows that came or went with a move, ms. Above: the purge fails. */
@@ -57,7 +60,7 @@ export class NodePurges implements Purges {
 
   async prepare(): Promise<Pick<PurgeReport, 'error'>> {
     const groups = [...this.#deps.replicas.groups()]
-    return { error: await errorOf(deliverMail(groups, this.#runOver(groups))) }
+    return { error: await this.#errorOf(deliverMail(groups, this.#runOver(groups))) }
   }
 
   start(): PurgeReport {
@@ -70,6 +73,8 @@ export class NodePurges implements Purges {
 
   report(): PurgeReport {
     const { waitsFor = null, doneBytes = 0, totalBytes = 0 } = this.#run ?? {}
+    // Writes wait for space without a bound, and so does the step that has made them.
+    const lacksSpace = this.#step !== null && this.#deps.space.isFull
     return {
       bootId: String(this.#deps.bootId),
       asked: this.#asked,
@@ -77,7 +82,7 @@ export class NodePurges implements Purges {
       error: this.#error,
       leftovers: this.#leftovers,
       step: this.#step,
-      waitsFor,
+      waitsFor: lacksSpace ? 'space on its disk, which is full' : waitsFor,
       doneBytes,
       totalBytes,
     }
@@ -87,7 +92,7 @@ export class NodePurges implements Purges {
     const { logger } = this.#deps
     while (this.#ended < this.#asked) {
       logger.info({}, 'a purge begins')
-      const error = await errorOf(this.#purge())
+      const error = await this.#errorOf(this.#purge())
       if (error === null) logger.info({ leftovers: this.#leftovers }, 'the purge is done')
       else logger.warn({ error }, 'the purge has failed')
       this.#error = error
@@ -110,6 +115,16 @@ export class NodePurges implements Purges {
     await store.purge?.(run)
     run.check()
     this.#leftovers = await asideFolders(data)
+  }
+
+  async #errorOf(work: Promise<void>): Promise<string | null> {
+    try {
+      await work
+      return null
+    } catch (error) {
+      if (error instanceof BrokenInvariant) this.#deps.fatal(error)
+      return asError(error).message
+    }
   }
 
   /** A group that comes may bring old entries or rows, and one that goes is not swept. */
@@ -175,11 +190,4 @@ async function deliverMail(groups: readonly Group[], run: PurgeRun): Promise<voi
 
 function rowsOf({ machine }: Group): PartitionRows | null {
   return machine instanceof Partition ? machine.rows : null
-}
-
-function errorOf(work: Promise<void>): Promise<string | null> {
-  return work.then(
-    () => null,
-    (error: unknown) => asError(error).message,
-  )
 }

@@ -1,8 +1,20 @@
 import type { Clock, Timers } from '../ports.ts'
+import type { KeyRange, Store } from './store.ts'
 
 /** A purge has not reached its end. The message names the cure. The node goes on. */
 export class PurgeFailed extends Error {
   override readonly name = 'PurgeFailed'
+}
+
+/** Verifies the files of `range`. Rejects if they are damaged, or others were before. */
+export async function refuseDamage(
+  store: Pick<Store, 'verify' | 'damage'>,
+  range: KeyRange,
+): Promise<void> {
+  await store.verify?.(range)
+  if (store.damage === undefined) return
+  const cure = 'Restore a backup from before the damage: docs/operating/running.md'
+  throw new PurgeFailed(`its store is damaged, and a purge would hide where. ${cure}`)
 }
 
 /** Says what is still waited for. Null: nothing. */

@@ -4,7 +4,7 @@ import { keyAfter } from './keys.ts'
 import type { LastingLevel } from './lasting-level.ts'
 import type { PlacedTable } from './level-manifest.ts'
 import type { PlainLevel } from './plain-level.ts'
-import { PurgeFailed } from './purge-run.ts'
+import { PurgeFailed, refuseDamage } from './purge-run.ts'
 import type { PurgeRun } from './purge-run.ts'
 import type { Space } from './space.ts'
 import { writeAgain } from './split-keys.ts'
@@ -13,7 +13,7 @@ import { TableList } from './table-list.ts'
 import type { WriteQueue } from './write-queue.ts'
 
 export interface PurgedStore {
-  readonly store: Required<Pick<Store, 'sync' | 'verify' | 'damage'>>
+  readonly store: Pick<Store, 'sync' | 'verify' | 'damage'>
   readonly db: PlainLevel
   readonly lasting: LastingLevel
   readonly queue: WriteQueue
@@ -90,11 +90,7 @@ async function rewrite(
   const { first } = piece[0]!
   const [from, to] = [Buffer.from(first, 'latin1'), Buffer.from(last, 'latin1')]
   // A merge gives wrong rows a right checksum, and the only node of a cluster keeps no merged tables.
-  await store.verify({ gte: from, lt: keyAfter(to) })
-  if (store.damage !== undefined) {
-    const cure = 'Restore a backup from before the damage: docs/operating/running.md'
-    throw new PurgeFailed(`its store is damaged, and a purge would hide where. ${cure}`)
-  }
+  await refuseDamage(store, { gte: from, lt: keyAfter(to) })
   const look = async (): Promise<{ deepest: number; old: PlacedTable[] }> => {
     await list.update()
     let deepest = 0

@@ -1,9 +1,9 @@
-import { mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { filesWith, randomText } from '../store/traces.ts'
 import { TestCluster, until } from './cluster.ts'
-import { RawClient } from './raw-client.ts'
+import { history, RawClient } from './raw-client.ts'
 
 /** `flotilla purge`, as somebody sees it who reads the disks. */
 let cluster: TestCluster
@@ -99,4 +99,24 @@ test('a node that dies in its purge is named, and so is the cure; the next purge
   expect(foldersWith(text)).toEqual([])
   await publish(busy, 'it goes on')
   await cluster.digestsAgree()
+})
+
+test('damage is found before the log is cut that can make the store anew', async () => {
+  await using unreplicated = await TestCluster.start(2, {}, 2, 1)
+  const [text, { client }] = [randomText(), unreplicated.nodes[0]!]
+  const anna = await RawClient.signUp(client, 'anna')
+  const topic = await anna.newGroup()
+  await publish(topic, text, anna)
+  anna.close()
+  const at = (await unreplicated.ownerOf(topic))!
+  const { name, data } = unreplicated.nodes[at]!
+  await unreplicated.digestsAgree() // a table follows, which the scrub will not see for an hour
+  const table = await until('a table', () => filesWith(data, text).find((it) => it.endsWith('ldb')))
+  const bytes = readFileSync(join(data, table))
+  bytes[bytes.indexOf(text)]! ^= 1
+  writeFileSync(join(data, table), bytes, { flag: 'r+' })
+  expect((await unreplicated.flotilla('purge', '--node', name)).code).not.toBe(0)
+  await unreplicated.exit(at)
+  await unreplicated.restart(at)
+  expect([...(await history(client, anna.token, topic)).values()]).toEqual([text])
 })

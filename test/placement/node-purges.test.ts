@@ -1,4 +1,5 @@
 import { beforeEach, expect, test, vi } from 'vitest'
+import { BrokenInvariant } from '../../src/assert.ts'
 import type { ChatLimits } from '../../src/chat/entity.ts'
 import type { Fact } from '../../src/chat/fact.ts'
 import { tables } from '../../src/chat/tables.ts'
@@ -28,14 +29,21 @@ function node() {
   const rows = new PartitionRows(1, store, 0, () => {})
   const machine: unknown = Object.create(Partition.prototype, { rows: { value: rows } })
   const group = { id: 1, isOpen: true, machine, readIndex: (done: (at: number) => void) => done(1) }
-  const state = { isFull: false, groups: [group], swept: [] as string[], purgedLogs: 0 }
+  const state = {
+    isFull: false,
+    groups: [group],
+    swept: [] as string[],
+    purgedLogs: 0,
+    fatal: [] as unknown[],
+  }
+  const log = { groups: () => [], purge: async () => void state.purgedLogs++ } as unknown as Log
   const purges = new NodePurges({
     data: import.meta.dirname,
     bootId: 7,
     partitions: 1,
     replicas: { groups: () => (state.groups as unknown as Group[]).values() },
     groups: { removing: () => undefined },
-    log: { purge: async () => void state.purgedLogs++ } as unknown as Log,
+    log,
     store,
     hub: { order: async (name) => state.swept.push(name) > 0 },
     limits: { keepMessages: 0, keepMessagesS: 60 } as ChatLimits,
@@ -44,6 +52,7 @@ function node() {
     clock: time,
     timers: time,
     logger: silentLogger,
+    fatal: (error) => void state.fatal.push(error),
   })
   const write = (key: Uint8Array, value: Uint8Array | null) =>
     store.write([{ key: Buffer.concat([groupPrefix(1), key]), value }])
@@ -51,7 +60,7 @@ function node() {
   /** Its last step reads a real folder. */
   const ended = () =>
     vi.waitUntil(async () => (await later(300)).step === null && purges.report(), 30_000)
-  return { store, group, state, purges, write, later, ended }
+  return { log, store, group, state, purges, write, later, ended }
 }
 
 let it: ReturnType<typeof node>
@@ -111,4 +120,20 @@ test.each([
   expect((await it.later()).waitsFor).toBe('a snapshot that is arriving')
   happen()
   expect(await it.ended()).toMatchObject({ ended: 1, error: expect.stringContaining(says) })
+})
+
+test('it says so while its writes wait for space', async () => {
+  it.log.purge = () => new Promise(() => {})
+  it.purges.start()
+  expect(await it.later()).toMatchObject({ step: 'log', waitsFor: null })
+  it.state.isFull = true
+  expect((await it.later()).waitsFor).toBe('space on its disk, which is full')
+})
+
+test('a broken invariant is no failure of a purge, but ends the node', async () => {
+  const broken = new BrokenInvariant('GROUP-5', {})
+  it.log.purge = () => Promise.reject(broken)
+  it.purges.start()
+  await it.later()
+  expect(it.state.fatal).toEqual([broken])
 })
