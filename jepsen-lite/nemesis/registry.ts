@@ -13,6 +13,7 @@ import { lostMajority } from './lost-majority.ts'
 import { memberNemeses } from './member-nemeses.ts'
 import type { Nemesis } from './nemesis.ts'
 import { processNemeses } from './process-nemeses.ts'
+import { purge } from './purge.ts'
 import { restartInStall } from './restart-in-stall.ts'
 import { shapeNemeses } from './shape-nemeses.ts'
 import { slowEverywhere } from './slow-everywhere.ts'
@@ -42,5 +43,6 @@ export const nemeses: readonly Nemesis[] = [
   ...zoneNemeses,
   ...edgeNemeses,
   hostile,
+  purge,
   everything(all),
 ]

@@ -176,9 +176,14 @@ export class LocalAdministrator implements Administrator {
     await this.#run(['users', 'suspend', user])
   }
 
-  readonly ask = async (method: 'GET' | 'POST', path: string, by: string): Promise<AdminAnswer> => {
-    const [admin = ''] = await this.#members.admins()
-    return this.#askAt(admin, method, path, by)
+  readonly ask = async (
+    method: 'GET' | 'POST',
+    path: string,
+    by: string,
+    node?: string,
+  ): Promise<AdminAnswer> => {
+    const admins = await this.#members.admins(node)
+    return this.#askAt(admins.at(node === undefined ? 0 : -1) ?? '', method, path, by)
   }
 
   /** How many events wait for programs outside the cluster. Undefined: a partition has no owner that answers. */

@@ -243,8 +243,13 @@ export interface Administrator {
   suspend?(user: string): Promise<void>
   /** Whether every partition is where the table wants it, by a table that wants none on the nodes `without`. */
   settled(without?: readonly string[]): Promise<boolean>
-  /** Sends a request to the admin address of a node, as the operator `by`. Missing: this world cannot do that. */
-  readonly ask?: (method: 'GET' | 'POST', path: string, by: string) => Promise<AdminAnswer>
+  /** Sends a request to the admin address of a node, as the operator `by`: of `node`, if that answers. Missing: this world cannot do that. */
+  readonly ask?: (
+    method: 'GET' | 'POST',
+    path: string,
+    by: string,
+    node?: string,
+  ) => Promise<AdminAnswer>
 }
 
 /** `status` 0: there was no answer. `body`: its JSON, or its text. */

@@ -27,7 +27,7 @@ async function seen(fault: Fault): Promise<string | undefined> {
   return undefined
 }
 
-// What runs beside the others is a process of its own, and needs a real server (hostile.test.ts).
+// What runs beside the others needs a real server (hostile.test.ts).
 const inTurns = nemeses.filter(({ isBeside }) => isBeside !== true)
 
 test.for(inTurns.map((nemesis) => [nemesis.name, nemesis] as const))(
