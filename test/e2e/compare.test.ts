@@ -10,7 +10,8 @@ test('compare names a replica that has a row too many, and a refill cures it', a
   const { name, data } = cluster.nodes[1]!
   const equal = { code: 0, out: 'the replicas are equal in 5 of 5 groups\n' }
   expect(await cluster.flotilla('compare')).toMatchObject(equal)
-  expect(await cluster.flotilla('compare', '--group', '5')).toMatchObject({ code: 2 })
+  for (const wrong of ['5', '1.5'])
+    expect(await cluster.flotilla('compare', '--groups', wrong)).toMatchObject({ code: 2 })
 
   await cluster.stop(1, 'SIGTERM')
   const lacking = await cluster.flotilla('compare')
@@ -20,7 +21,7 @@ test('compare names a replica that has a row too many, and a refill cures it', a
   await store.close()
   await cluster.restart(1)
   await cluster.ready()
-  const found = await cluster.flotilla('compare', '--json', '--group', '2', '3')
+  const found = await cluster.flotilla('compare', '--json', '--groups', '2,3')
   expect(found.code).toBe(6)
   expect(JSON.parse(found.out).groups).toEqual([
     { group: 2, result: 'equal', sets: [['n1', 'n2', 'n3']] },

@@ -23,7 +23,17 @@ interface DataNode {
 
 type ComparedGroup = Comparison & { readonly group: number }
 
-type Asked = Whereabouts & { readonly json: boolean; readonly group?: readonly number[] }
+type Asked = Whereabouts & { readonly json: boolean; readonly groups?: string }
+
+const groupsOption = {
+  type: 'string',
+  requiresArg: true,
+  describe: 'only the groups with these numbers, as in 0,7,12',
+  coerce(said: string): string {
+    if (/^\d{1,5}(,\d{1,5})*$/.test(said)) return said
+    throw new Error('--groups takes whole numbers with commas between them, as in 0,7,12.')
+  },
+} as const
 
 export const compareCommand: CommandModule<object, Asked> = {
   command: 'compare',
@@ -31,14 +41,14 @@ export const compareCommand: CommandModule<object, Asked> = {
   builder: (y) =>
     y
       .options(whereaboutsOptions)
-      .option('group', { type: 'number', array: true, describe: 'only these groups' })
+      .option('groups', groupsOption)
       .option('json', { type: 'boolean', default: false, describe: 'print JSON' }) as never,
   handler: async (argv) => {
     const known = findCluster(argv)
     const nodes = await dataNodes(known)
     const { partitions } = await askAny(known, (admin) => admin.ring())
     const all: number[] = [metaGroup, ...partitions.map(({ partition }) => partition)]
-    const wanted = argv.group?.length ? [...new Set(argv.group)] : all
+    const wanted = [...new Set(argv.groups?.split(',').map(Number) ?? all)]
     const unknown = wanted.find((group) => !all.includes(group))
     if (unknown !== undefined) {
       throw new CommandFailed('usage', `there is no group ${unknown}; flotilla ring lists them`)
@@ -46,7 +56,7 @@ export const compareCommand: CommandModule<object, Asked> = {
     const line = new ProgressLine()
     const groups: ComparedGroup[] = []
     try {
-      for (const group of wanted.sort((a, b) => a - b)) {
+      for (const group of wanted.toSorted((a, b) => a - b)) {
         line.progress(`group ${group}`, groups.length, wanted.length)
         groups.push({ group, ...(await compared(group, replicasOf(nodes, group))) })
       }
@@ -140,7 +150,7 @@ function refuseUnequal(groups: readonly ComparedGroup[]): void {
     open.length === 0
       ? []
       : [
-          `some groups were too busy or behind. In a quieter moment: flotilla compare --group ${open.join(' ')}`,
+          `some groups were too busy or behind. In a quieter moment: flotilla compare --groups ${open.join(',')}`,
         ]
   if (groups.some(({ result }) => result === 'different')) {
     const cure = 'Have the odd node refilled: docs/operating/running.md#replicas-that-differ'
