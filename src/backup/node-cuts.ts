@@ -6,6 +6,7 @@ import type { Partition } from '../partition/partition.ts'
 import { backupRange, restoringKey } from '../partition/rows.ts'
 import type { Cancel, Logger, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
+import type { FreeSpace } from '../store/free-space.ts'
 import type { Store, StoreSnapshot } from '../store/store.ts'
 import type { CutId, LedPartitions, RowsPage } from './cut-messages.ts'
 import type { Gate } from './gate.ts'
@@ -15,11 +16,16 @@ import type { BackupPace } from './pace.ts'
 const maxCuts = 4
 /** A cut from which nobody has read for so long is given up, ms. */
 const idleMs = 120_000
+/** While it keeps a view, it looks at the disk this often, ms. */
+const lookEveryMs = 250
+const outOfSpace =
+  'its disk has become full, and the backup held space there. Make room (docs/operating/full-disk.md), or back up when less is written'
 /** The page that begins at this key is empty. To read it only keeps the cut. */
 export const behindLastRow = backupRange.lt
 
 export interface NodeCutsDeps {
   readonly store: Store
+  readonly space: Pick<FreeSpace, 'isFull'>
   readonly gate: Pick<Gate<unknown>, 'hold' | 'release' | 'isHeld'>
   /** The partitions that this node owns now. */
   owned(): readonly Partition[]
@@ -32,6 +38,9 @@ export interface NodeCutsDeps {
 interface Cut {
   readonly view: StoreSnapshot
   idle: Cancel
+  readonly looking: Cancel
+  /** The view is closed, because the disk has become full. */
+  isOutOfSpace: boolean
 }
 
 /** The part of this node in the cuts of the cluster: it holds messages back, and keeps views of its store. */
@@ -63,7 +72,12 @@ export class NodeCuts {
     const terms = await Promise.all(owned.map(settled))
     if (!this.#isHeldFor(cut)) throw new Error('messages were held back for too long')
     const view = this.#deps.store.snapshot()
-    this.#cuts.set(cut, { view, idle: this.#untilIdle(cut) })
+    this.#cuts.set(cut, {
+      view,
+      idle: this.#untilIdle(cut),
+      looking: this.#untilFull(cut),
+      isOutOfSpace: false,
+    })
     return owned.flatMap((partition, i): [GroupId, Term][] => {
       const term = terms[i]
       const isSame = partition.isOwner && partition.term === term
@@ -89,7 +103,10 @@ export class NodeCuts {
     if (found === undefined) throw new Error('this node does not have the backup any more')
     this.keep(cut)
     const { pace } = this.#deps
-    const read = () => readPage(found.view, partition, after, maxBytes)
+    const read = () =>
+      readPage(found.view, partition, after, maxBytes).finally(() => {
+        if (found.isOutOfSpace) throw new Error(outOfSpace)
+      })
     return pace === undefined ? read() : pace.take(read)
   }
 
@@ -107,9 +124,7 @@ export class NodeCuts {
     const found = this.#cuts.get(cut)
     this.#cuts.delete(cut)
     found?.idle()
-    found?.view.close().catch((error: unknown) => {
-      this.#deps.logger.warn({ error: String(error) }, 'a view of the store could not be closed')
-    })
+    if (found !== undefined) this.#closeView(found)
     return true
   }
 
@@ -120,6 +135,30 @@ export class NodeCuts {
 
   #isHeldFor(cut: CutId): boolean {
     return this.#holding?.cut === cut && this.#deps.gate.isHeld
+  }
+
+  #closeView({ view, looking }: Cut): void {
+    looking()
+    view.close().catch((error: unknown) => {
+      this.#deps.logger.warn({ error: String(error) }, 'a view of the store could not be closed')
+    })
+  }
+
+  /**
+   * A view keeps the files that the store merges, and what people delete. If the disk fills up meanwhile, messages would be refused
+   * until the backup ends, so the backup gives way. A disk that is full already takes little more, and can be backed up.
+   */
+  #untilFull(cut: CutId): Cancel {
+    const { logger, space, timers } = this.#deps
+    let hadSpace = !space.isFull
+    return timers.every(lookEveryMs, () => {
+      hadSpace ||= !space.isFull
+      const found = this.#cuts.get(cut)
+      if (found === undefined || !hadSpace || !space.isFull) return
+      logger.warn({}, 'the disk has become full: a backup can read no more rows of this node')
+      found.isOutOfSpace = true
+      this.#closeView(found)
+    })
   }
 
   #untilIdle(cut: CutId): Cancel {

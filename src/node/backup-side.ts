@@ -56,6 +56,7 @@ export function backupSideOf(deps: BackupSideDeps): BackupSide {
   const logger = node.logger.child({ room: 'backup' })
   const cuts = new NodeCuts({
     store,
+    space: node.space,
     gate: topics.gate,
     owned: () => topics.owner.led,
     pace: new BackupPace(clock, timers),

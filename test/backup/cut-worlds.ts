@@ -19,6 +19,7 @@ import type { Effect } from '../../src/partition/effect.ts'
 import { RestoreMarks } from '../../src/partition/restore-marks.ts'
 import { backupRange } from '../../src/partition/rows.ts'
 import { silentLogger } from '../../src/ports.ts'
+import { unwatchedSpace } from '../../src/store/free-space.ts'
 import type { Dice } from '../topic/chaos-time.ts'
 import { pass, perNode } from '../topic/drawn-links.ts'
 import { World } from '../topic/world.ts'
@@ -76,7 +77,14 @@ export function cutter(world: World, dice: Dice): () => Promise<Rows> {
         .filter((it) => it.isOwner)
     return new Backups({
       partitions: world.partitions,
-      cuts: new NodeCuts({ store, gate: topics.gate, owned, timers, logger: silentLogger }),
+      cuts: new NodeCuts({
+        store,
+        space: unwatchedSpace,
+        gate: topics.gate,
+        owned,
+        timers,
+        logger: silentLogger,
+      }),
       restorer: restorerOf(world, node, []),
       files: {} as StoredFiles,
       members: () => world.nodes.map(({ index }) => index),

@@ -26,6 +26,7 @@ async function worldWith(random: Prng, gate: 'holds' | 'only pretends') {
   await account(world, 1, uid, 'anna')
   const members = world.nodes.map((node) => node.index)
   const serving = new Map<NodeIndex, Backups>()
+  const disks = members.map(() => ({ isFull: false }))
   for (const node of world.nodes) {
     const owned = () =>
       Array.from({ length: partitions }, (_, i) => node.partition(i + 1)).filter((it) => it.isOwner)
@@ -34,6 +35,7 @@ async function worldWith(random: Prng, gate: 'holds' | 'only pretends') {
       partitions,
       cuts: new NodeCuts({
         store: node.store,
+        space: disks[node.index - 1]!,
         gate: gate === 'holds' ? node.topics.gate : pretending,
         owned,
         timers: world.time,
@@ -61,7 +63,7 @@ async function worldWith(random: Prng, gate: 'holds' | 'only pretends') {
     })
     serving.set(node.index, backups)
   }
-  return { world, backups: serving.get(1)! }
+  return { world, disks, backups: serving.get(1)! }
 }
 
 /** What is wrong with a cut that is taken while somebody makes a group every few ms. */
@@ -120,6 +122,44 @@ test('a node keeps its view while the partitions of others are read, and no long
   expect([await read(2), await read(3)]).toEqual(['read', 'read'])
   world.time.advance(121_000)
   expect(await read(2)).toContain('does not have the backup any more')
+})
+
+describe('a view and the disk', () => {
+  /** Node 2 owns partition 1, and node 3 partition 2. */
+  async function cutOf(isFull: boolean) {
+    const { world, disks, backups } = await worldWith(new Prng(1), 'holds')
+    const disk = Object.assign(disks[1]!, { isFull })
+    await world.settle(100)
+    const taking = backups.cut()
+    await world.settle(1_000)
+    const { id } = await taking
+    const read = async (partition: number): Promise<string> => {
+      await world.settle(500)
+      const reading = backups.rows(id, partition, null, 1e9).then(() => 'read', String)
+      await world.settle(50)
+      return reading
+    }
+    return { disk, read }
+  }
+
+  test('it ends for good when the disk of its node becomes full, and says why', async () => {
+    const { disk, read } = await cutOf(false)
+    expect(await read(1)).toBe('read')
+    disk.isFull = true
+    expect(await read(1)).toContain('node 2: its disk has become full')
+    disk.isFull = false
+    expect(await read(1)).toContain('node 2: its disk has become full')
+    expect(await read(2)).toBe('read')
+  })
+
+  test('it lasts on a disk that was full before, until that fills up anew', async () => {
+    const { disk, read } = await cutOf(true)
+    expect(await read(1)).toBe('read')
+    disk.isFull = false
+    expect(await read(1)).toBe('read')
+    disk.isFull = true
+    expect(await read(1)).toContain('its disk has become full')
+  })
 })
 
 test('a command keeps its cut while it lists a large place for minutes, but not for ever', async () => {

@@ -13,6 +13,7 @@ import { encodeEffects } from '../../src/partition/effect.ts'
 import type { Effect } from '../../src/partition/effect.ts'
 import { RestoreMarks } from '../../src/partition/restore-marks.ts'
 import { backupRange, isEntityRow, restoringKey } from '../../src/partition/rows.ts'
+import { unwatchedSpace } from '../../src/store/free-space.ts'
 import { Seen } from '../peer/surroundings.ts'
 import { account, Client, partitions, World } from '../topic/world.ts'
 
@@ -90,7 +91,14 @@ function backupsOf(of: World): Backups {
   const { logger } = seen
   const backups: Backups = new Backups({
     partitions,
-    cuts: new NodeCuts({ store, gate: topics.gate, owned: () => [], timers: of.time, logger }),
+    cuts: new NodeCuts({
+      store,
+      space: unwatchedSpace,
+      gate: topics.gate,
+      owned: () => [],
+      timers: of.time,
+      logger,
+    }),
     restorer,
     files: {} as never,
     members: () => [1],

@@ -3,6 +3,9 @@ import { existsSync, mkdtempSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
+import { ClusterCut } from '../../src/cli/cluster/backup-client.ts'
+import { accessKeys, readSecret } from '../../src/config/secrets.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { DiskSpace } from '../../src/store/disk-space.ts'
@@ -87,6 +90,31 @@ describe.skipIf(obstacle !== null)(`full disks${obstacle === null ? '' : ` (${ob
     disks[2]!.leave(300 * mib)
     await isFull(2, false)
     await cluster.digestsAgree()
+  }, 400_000)
+
+  test('a backup gives way when disks become full, and the next one can be read', async () => {
+    const secret = readSecret({ kind: 'file', path: join(cluster.dir, 'secret') })
+    const admin = new AdminClient(cluster.nodes[0]!.admin, 30_000, (name) => [
+      accessKeys(secret, name).adminToken,
+    ])
+    const readAll = async (cut: ClusterCut): Promise<number> => {
+      let count = 0
+      for (let partition = 1; partition <= cut.partitions; partition++)
+        for await (const rows of cut.rows(partition)) count += rows.length
+      return count
+    }
+    const first = await until('a cut', () => ClusterCut.take(admin))
+    expect(await readAll(first)).toBeGreaterThan(sent.length)
+    for (const disk of disks) disk.leave(100 * mib)
+    await Promise.all(disks.map((_, i) => isFull(i, true)))
+    const failure = await until('a failed read', () => readAll(first).then(() => false, String))
+    expect(failure).toMatch(/node n\d: its disk has become full/)
+    await first.end()
+    const second = await until('a cut', () => ClusterCut.take(admin))
+    expect(await readAll(second)).toBeGreaterThan(sent.length)
+    await second.end()
+    for (const disk of disks) disk.leave(300 * mib)
+    await Promise.all(disks.map((_, i) => isFull(i, false)))
   }, 400_000)
 
   test('it starts on a full disk, and waits where there is nothing at all', async () => {
