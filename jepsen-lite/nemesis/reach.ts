@@ -68,10 +68,17 @@ export async function surprise(
     if (then.length === 0 || then.toSorted().join() !== now.toSorted().join()) continue
     const able = reach.canLead(then)
     const [first = ''] = able
-    if (leader === undefined && able.length > 0)
+    if (leader === undefined && able.length > 0 && (await allLive(world, then)))
       return { node: first, says: `${able.join(', ')} may lead ${group}, and nobody does` }
     if (leader !== undefined && !able.includes(leader))
       return { node: leader, says: `${leader} leads ${group} and does not hear a majority of it` }
   }
   return undefined
+}
+
+/** An administrator may have killed one since the cut began. Those who are out were counted as dead from the start. */
+async function allLive(world: World, voters: readonly string[]): Promise<boolean> {
+  const lives = async (node: string): Promise<boolean> =>
+    world.out.has(node) || (world.nodes.includes(node) && (await world.isAlive(node)))
+  return (await Promise.all(voters.map(lives))).every(Boolean)
 }

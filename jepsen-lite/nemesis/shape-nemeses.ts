@@ -89,6 +89,7 @@ function shaped(name: string, says: string, draw: Draw, fewest = fewestNodes): N
           lost: expected.lost,
           cut: shape.pairs,
           homes: Object.fromEntries(homes),
+          voters: votersOf(seen.groups, homes),
           serves: servesOf(expected, homes),
         },
         // Long enough that what must be served can be told from what comes back.
@@ -124,6 +125,12 @@ function servesOf({ kept }: Forecast, homes: Seen['homes']): Record<string, read
       const nodes = kept[home]
       return nodes ? [[topic, nodes]] : []
     }),
+  )
+}
+
+function votersOf(groups: Seen['groups'], homes: Seen['homes']): Record<string, readonly string[]> {
+  return Object.fromEntries(
+    [...homes.values()].map((home) => [home, groups.get(home)?.voters ?? []]),
   )
 }
 

@@ -82,7 +82,12 @@ table(served, [
 /** At n1, which hears the partition of ann for certain, and is cut from n3. */
 const apart = fault(
   { grp1: ['n1'], ann: ['n1'], ben: ['n2'] },
-  { homes: { ann: 'p1', ben: 'p2', cy: 'p3' }, cut: [['n3', 'n1']], lost: ['p3'] },
+  {
+    homes: { grp1: 'p4', ann: 'p1', ben: 'p2', cy: 'p3' },
+    cut: [['n3', 'n1']],
+    lost: ['p3'],
+    voters: { p1: ['n2', 'n1', 'n3'], p4: ['n1', 'n4', 'n5'] },
+  },
 )
 const late = [11, 12, 13]
 
@@ -90,8 +95,8 @@ function by(user: string, type: 'ok' | 'fail', times: number[], needs: string[] 
   return times.flatMap((at) => asked(at, type)).map((line) => ({ ...line, user, needs }))
 }
 
-function leads(node: string, group: string, at: number): Line {
-  const groups = [{ group, term: 2, role: 'leader' }]
+function leads(node: string, group: string, at: number, more: object = {}): Line {
+  const groups = [{ group, term: 2, role: 'leader', ...more }]
   return { ...seen('cluster-state', node, { groups }), time: at * second }
 }
 
@@ -141,6 +146,45 @@ table(served, [
     convicted,
     ...late.flatMap((at) => [by('ann', 'fail', [at]), by('ben', 'ok', [at + 0.5])]),
   ),
+])
+
+function removed(node: string, dead: boolean, at: number): Line {
+  return {
+    process: 'admin/0',
+    type: 'invoke',
+    f: 'remove',
+    value: { node, dead },
+    time: at * second,
+  }
+}
+
+const failing = by('ann', 'fail', late)
+
+table(served, [
+  during('a voter of the topic is killed', [], removed('n4', true, 2), failing),
+  during(
+    'a voter of the account is killed',
+    [],
+    removed('n2', true, 6),
+    leads('n1', 'p1', 6),
+    failing,
+  ),
+  during('another node is killed', convicted, removed('n6', true, 2), failing),
+  during('a voter is only asked to leave', convicted, removed('n4', false, 2), failing),
+  [
+    'a voter is killed afterwards',
+    [apart, ...failing, over(15), removed('n4', true, 16)],
+    convicted,
+    options,
+  ],
+  during('others vote by now', [], leads('n1', 'p1', 6, { voters: ['n1', 'n2', 'n4'] }), failing),
+  during(
+    'the voters are being changed',
+    [],
+    leads('n1', 'p1', 6, { voters: ['n1', 'n2', 'n3'], joint: true }),
+    failing,
+  ),
+  during('the same vote', convicted, leads('n1', 'p1', 6, { voters: ['n1', 'n2', 'n3'] }), failing),
 ])
 
 test('it counts what was owed and what was not', () => {

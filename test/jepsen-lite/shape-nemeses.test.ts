@@ -78,10 +78,12 @@ test('a shape tells what it cuts, where accounts lie, and who hears them', async
   const world = new ToyWorld(5)
   const nemesis = shapeNemeses.find(({ name }) => name === 'bridge')
   const context = { world, prng: new Prng(1), stepMs: 1, needed: () => ['usrAnn'] }
-  const { cut, homes, serves } = (await nemesis?.start(context))?.how ?? {}
+  const { cut, homes, serves, voters } = (await nemesis?.start(context))?.how ?? {}
   const links = (cut as string[][]).flatMap(([a, b]) => [`${a}→${b}`, `${b}→${a}`])
   expect(links.toSorted()).toEqual(world.faulty.toSorted())
   expect(homes).toEqual({ usrAnn: await world.locate('usrAnn') })
+  const home = (await world.locate('usrAnn'))!
+  expect(voters).toEqual({ [home]: (await world.roles()).groups.get(home)?.voters })
   expect(serves).toEqual({ usrAnn: expect.arrayContaining([expect.any(String)]) })
 })
 
@@ -113,13 +115,15 @@ test('a group that leads without a majority, or has one and no leader, is a find
     const context = { world, prng: new Prng(1), stepMs: 1, topics: () => topics }
     const fault = await nemesis?.start(context)
     world.led = change(groups)
-    return { complaint: await fault?.complaint?.(), world }
+    return { complaint: await fault?.complaint?.(), world, fault }
   }
   const silent = await complaintAt((groups) => {
     const { voters = [] } = groups.get('meta') ?? {}
     return new Map([['meta', { voters, leader: undefined }]])
   })
   expect(silent.complaint?.says).toMatch(/may lead meta, and nobody does/)
+  await silent.world.kill('n2') // as an administrator does who removes it
+  expect(await silent.fault?.complaint?.()).toBeUndefined()
   const moved = await complaintAt(() => new Map([['p1', { voters: ['n1'], leader: undefined }]]))
   expect(moved.complaint).toBeUndefined()
 })
