@@ -14,6 +14,7 @@ import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { RestoreMarks } from '../../src/partition/restore-marks.ts'
 import { silentLogger } from '../../src/ports.ts'
+import type { StoreSnapshot } from '../../src/store/store.ts'
 import { account, Client, partitions, World } from '../topic/world.ts'
 
 const uid = userIdFromBigInt(77n)
@@ -129,6 +130,7 @@ describe('a view and the disk', () => {
   async function cutOf(isFull: boolean) {
     const { world, disks, backups } = await worldWith(new Prng(1), 'holds')
     const disk = Object.assign(disks[1]!, { isFull })
+    const snapshot = vi.spyOn(world.nodes[1]!.store, 'snapshot')
     await world.settle(100)
     const taking = backups.cut()
     await world.settle(1_000)
@@ -139,14 +141,20 @@ describe('a view and the disk', () => {
       await world.settle(50)
       return reading
     }
-    return { disk, read }
+    return {
+      disk,
+      read,
+      close: vi.spyOn(snapshot.mock.results[0]!.value as StoreSnapshot, 'close'),
+    }
   }
 
   test('it ends for good when the disk of its node becomes full, and says why', async () => {
-    const { disk, read } = await cutOf(false)
+    const { disk, read, close } = await cutOf(false)
     expect(await read(1)).toBe('read')
+    expect(close).not.toHaveBeenCalled()
     disk.isFull = true
     expect(await read(1)).toContain('node 2: its disk has become full')
+    expect(close).toHaveBeenCalledOnce()
     disk.isFull = false
     expect(await read(1)).toContain('node 2: its disk has become full')
     expect(await read(2)).toBe('read')
