@@ -8,7 +8,7 @@ import type { Peers } from '../peer/peers.ts'
 import { AddressAnnouncer } from '../placement/announce.ts'
 import { FullDisks } from '../placement/full-disks.ts'
 import { FirstLeaders } from '../placement/first-leaders.ts'
-import { Handover } from '../placement/handover.ts'
+import { Handover, type HandoverDeps } from '../placement/handover.ts'
 import type { MainWriters } from '../placement/main-writers.ts'
 import { listedOthers, type HeardAddresses } from '../placement/member-list.ts'
 import { PlacementLink } from '../placement/placement-link.ts'
@@ -27,6 +27,7 @@ export interface ClusterSideDeps {
   readonly peers: Peers
   readonly heard: HeardAddresses
   readonly writers: MainWriters
+  readonly openTopics: HandoverDeps['openTopics']
   /** The other members. */
   others(): NodeIndex[]
   readonly files: PlacementLinkDeps['files']
@@ -95,6 +96,7 @@ export class ClusterSide {
       isFull: (node) => this.full.has(node),
       isBehind: (node) => this.placement.reports().get(node)?.behind === true,
       writers: deps.writers,
+      openTopics: deps.openTopics,
       clock,
       logger,
       metrics,

@@ -143,6 +143,7 @@ export class FlotillaNode implements RunningNode {
       replicas: this.#replicas,
       peers: this.#peers,
       writers: this.#topics.writers,
+      openTopics: (partition) => this.#topics.owner.topicsIn(partition),
       others: () => this.#others(),
       files: () => this.#files,
       onRemoved: () => this.#expelled('removed', 'its own copy of the member list'),

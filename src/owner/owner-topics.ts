@@ -101,6 +101,10 @@ export class OwnerTopics {
     return count
   }
 
+  sizeOf(partition: GroupId): number {
+    return this.#owned.get(partition)?.topics.size ?? 0
+  }
+
   countListeners(): number {
     let count = 0
     for (const { topics } of this.#owned.values())

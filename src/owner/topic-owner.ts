@@ -174,6 +174,11 @@ export class TopicOwner implements PartitionListener {
     return this.#topics.size
   }
 
+  /** How many of those topics belong to one partition. */
+  topicsIn(partition: GroupId): number {
+    return this.#topics.sizeOf(partition)
+  }
+
   /** The sessions and watchers of those topics, on all nodes. */
   countListeners(): number {
     return this.#topics.countListeners()

@@ -6,7 +6,7 @@ import type { Row } from '../chat/entity.ts'
 import { rowsPerStep } from '../chat/open.ts'
 import type { HistoryPart } from '../chat/outcome.ts'
 import { tables } from '../chat/tables.ts'
-import { decodeHead } from '../chat/topic-rows.ts'
+import { decodeHead, emptyHead, encodeHead, selfKeys } from '../chat/topic-rows.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { groupPrefix } from '../ids/group-id.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
@@ -50,6 +50,13 @@ export interface FoundConversation {
   readonly name: string
   /** Continue the walk behind this key. */
   readonly after: Uint8Array
+}
+
+/** As `sweepOf` takes them, and whether rows of deleted messages are left. */
+export interface SweepRows {
+  readonly head: Uint8Array
+  readonly times: Uint8Array | undefined
+  readonly isErasing: boolean
 }
 
 /**
@@ -317,9 +324,18 @@ export class PartitionRows {
     return found.map(([key, value]) => [key.subarray(this.prefix.length), value])
   }
 
-  /** One of a topic's own rows, by its key in `selfKeys`. Undefined if it is not stored. */
-  ownRow(entity: Uint8Array, key: Uint8Array): Promise<Uint8Array | undefined> {
-    return this.#store.get(join(this.prefix, rowKey(entity, tables.self, key)))
+  /**
+   * The rows of a topic that tell when it needs a sweep, all of one moment. They are read as a range. Most topics lack two of them,
+   * and LevelDB merges a table with the next level after some hundred `get`s that it could not answer from it.
+   */
+  async sweepRows(entity: Uint8Array): Promise<SweepRows> {
+    const rows = await this.read(entity, tables.self, tables.self + 1)
+    const valueOf = (key: Uint8Array) => rows.find((it) => Buffer.compare(it.key, key) === 0)?.value
+    return {
+      head: valueOf(selfKeys.head) ?? encodeHead(emptyHead()),
+      times: valueOf(selfKeys.times),
+      isErasing: valueOf(selfKeys.erasing) !== undefined,
+    }
   }
 
   /** The values of rows that are no messages, by their keys inside the partition. Undefined: not stored. */

@@ -3,7 +3,6 @@ import type { ChatLimits, Entity, EntityResult } from '../chat/entity.ts'
 import { sweepOf } from '../chat/retention.ts'
 import type { TimeMark, Vague } from '../chat/retention.ts'
 import { tables } from '../chat/tables.ts'
-import { emptyHead, encodeHead, selfKeys } from '../chat/topic-rows.ts'
 import { murmur3 } from '../ids/routing-key.ts'
 import type { FairQueue } from '../limits.ts'
 import type { Cancel, Clock, Logger, Timers } from '../ports.ts'
@@ -22,7 +21,7 @@ import { SweepPlan } from './sweep-plan.ts'
  * (chat/topic-state.ts) and maxErased of deleted ones (chat/erasing.ts).
  */
 const lookEveryMs = 500
-/** Idle topics that one look examines, with four short reads each. */
+/** Idle topics that one look examines, with two short reads each. */
 const topicsPerLook = 4
 /** Topics that are known to have many rows left. Above: the others are planned. */
 const maxKnown = 1_024
@@ -233,10 +232,10 @@ export class Sweeper {
 
   async #timeOf(name: string): Promise<number> {
     const entity = entityKey(name)
-    const head = (await this.#rows.ownRow(entity, selfKeys.head)) ?? encodeHead(emptyHead())
-    const { at, isGone, vague } = this.#judge(head, await this.#rows.ownRow(entity, selfKeys.times))
+    const { head, times, isErasing } = await this.#rows.sweepRows(entity)
+    const { at, isGone, vague } = this.#judge(head, times)
     if (vague.length > 0 && (await this.#findsMarks(name, vague))) return 0
-    if ((await this.#rows.ownRow(entity, selfKeys.erasing)) !== undefined) return 0
+    if (isErasing) return 0
     if (!isGone || !name.startsWith('grp')) return at
     const members = await this.#rows.read(entity, tables.member, tables.member + 1, { limit: 1 })
     return members.length > 0 ? 0 : at

@@ -2,7 +2,6 @@ import type { ChatLimits } from '../chat/entity.ts'
 import { rowsPerStep } from '../chat/open.ts'
 import { sweepOf } from '../chat/retention.ts'
 import { tables } from '../chat/tables.ts'
-import { emptyHead, encodeHead, selfKeys } from '../chat/topic-rows.ts'
 import { maxPartitions } from '../ids/group-id.ts'
 import { keyAfter } from '../store/keys.ts'
 import { decodeOutboxItem } from './outbox.ts'
@@ -51,10 +50,9 @@ export async function hasRowsToSweep(
   now: number,
 ): Promise<boolean> {
   const entity = entityKey(name)
-  // A sweep may move messages from what the first two say to the third, so that is read last.
-  const head = (await rows.ownRow(entity, selfKeys.head)) ?? encodeHead(emptyHead())
-  const { at, isGone } = sweepOf(head, await rows.ownRow(entity, selfKeys.times), limits)
-  if (at <= now || (await rows.ownRow(entity, selfKeys.erasing)) !== undefined) return true
+  const { head, times, isErasing } = await rows.sweepRows(entity)
+  const { at, isGone } = sweepOf(head, times, limits)
+  if (at <= now || isErasing) return true
   if (!isGone || !name.startsWith('grp')) return false
   return (await rows.read(entity, tables.member, tables.member + 1, { limit: 1 })).length > 0
 }

@@ -28,6 +28,8 @@ const drainLookMs = 20
 const maxLent = 2
 /** It lends the same one at most once in this time, ms: with each new owner all topics are read again. */
 const lendEveryMs = 60_000
+/** A partition with more open topics is not lent: to read them all, there and back, would cost more than its main writer saves. */
+export const maxTopicsToLend = 256
 /** Nothing is lent for so long after the table has changed, or a node has come, ms. So a change ends as the table says. */
 const afterChangeMs = { table: 60_000, node: 10_000 } as const
 
@@ -49,6 +51,8 @@ export interface HandoverDeps {
   /** The node has much to apply, or a slow disk. All its groups share one store, so even one that has caught up would wait for that. */
   isBehind(node: NodeIndex): boolean
   readonly writers: MainWriters
+  /** How many topics of a partition that this node leads have sessions or watchers, on any node. */
+  openTopics(partition: GroupId): number
   readonly clock: Clock
   readonly timers: Timers
   readonly logger: Logger
@@ -192,7 +196,7 @@ export class Handover {
     const { id } = group
     const now = this.#clock.monotonic()
     if (now - (this.#lentAt.get(id) ?? -Infinity) < lendEveryMs) return false
-    if (sendsSnapshot(group)) return false
+    if (sendsSnapshot(group) || this.#deps.openTopics(id) > maxTopicsToLend) return false
     const isAway = (it: Group): boolean =>
       !it.isLeader || now - (this.#lentAt.get(it.id) ?? -Infinity) < lookEveryMs
     const own = [...this.#deps.groups()].filter(

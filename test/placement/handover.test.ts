@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { Handover } from '../../src/placement/handover.ts'
+import { Handover, maxTopicsToLend } from '../../src/placement/handover.ts'
 import { MainWriters } from '../../src/placement/main-writers.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Table } from '../../src/ring/table.ts'
@@ -16,6 +16,7 @@ let cluster: Cluster
 let table: Table
 let full: number[]
 let behind: number[]
+let openTopics: number
 let writers: MainWriters[]
 let handovers: Handover[]
 
@@ -24,6 +25,7 @@ beforeEach(async () => {
   table = atStart
   full = []
   behind = []
+  openTopics = 1
   writers = nodes.map(() => new MainWriters())
   handovers = nodes.map((self) => {
     const handover = new Handover({
@@ -34,6 +36,7 @@ beforeEach(async () => {
       isFull: (node) => full.includes(node),
       isBehind: (node) => behind.includes(node),
       writers: writers[self - 1]!,
+      openTopics: () => openTopics,
       clock: cluster.time,
       timers: cluster.time,
       logger: silentLogger,
@@ -78,6 +81,15 @@ test('a partition goes to the node that nearly all publishes come through, and s
   expect([leaders(), term()]).toEqual([[2, 1, 1, 1], before + 1])
   await publish({}, 12_000)
   expect(leaders()).toEqual([1, 1, 1, 1])
+})
+
+test('a partition with many open topics stays: each new owner would read them all', async () => {
+  openTopics = maxTopicsToLend + 1
+  await publish({ 2: 500 }, 5_000)
+  expect(leaders()).toEqual([1, 1, 1, 1])
+  openTopics = maxTopicsToLend
+  await publish({ 2: 500 }, 1_000)
+  expect(leaders()).toEqual([2, 1, 1, 1])
 })
 
 /** Node 3 gets a snapshot of partition 1 that does not end. */

@@ -141,6 +141,7 @@ export class MovingNode extends ChaosNode {
       isFull: (node) => full.has(node),
       isBehind: (node) => placement.reports().get(node)?.behind === true,
       writers: topics.writers,
+      openTopics: (partition) => topics.owner.topicsIn(partition),
     })
     void new FirstLeaders({ ...leading, isComplete: () => this.isOpen })
     const takers = { topics, groups: this.host, metaLink: this.#metaLink }
