@@ -15,7 +15,7 @@ import type { Events, Request } from './topic-messages.ts'
 /** The first version of the peer protocol that has them. */
 export const compactVersion = 2
 
-/** A longer stream is packed once for all nodes that get it, which is less work. */
+/** A longer stream is not written flat for each node. It is packed once for all that get it, which is less work. */
 const maxEvents = 16
 
 const tags = { info: false, pres: true } as const
@@ -25,7 +25,7 @@ const presKeys = 5
 
 /** The compact form of a message, or the message itself if it has none. */
 export function compact(message: PeerMessage): PeerMessage {
-  if (message[0] === topicKinds.events) return compactEvents(message as Events) ?? message
+  if (message[0] === topicKinds.events) return compactStream(message as Events, maxEvents)
   if (message[0] === topicKinds.request) return compactNote(message as Request) ?? message
   return message
 }
@@ -52,12 +52,14 @@ function compactNote({ 1: call, 2: topic, 3: actor, 4: note, 5: pageBytes }: Req
   return [kind, call, topic, actor.slice(0, 5), principal, what, seq, pageBytes] as const
 }
 
-function compactEvents({ 1: topic, 2: term, 3: events }: Events): PeerMessage | null {
-  if (!Array.isArray(events) || events.length > maxEvents) return null
+/** The compact form of a stream, or the stream itself if it has none, or more than `most` events. */
+export function compactStream(stream: Events, most = Infinity): PeerMessage {
+  const { 1: topic, 2: term, 3: events } = stream
+  if (!Array.isArray(events) || events.length > most) return stream
   const message: [number, ...unknown[]] = [peerKinds.compactEvents, topic, term]
   for (const event of events) {
     const list = Array.isArray(event) ? event : compactEvent(event as TopicEvent)
-    if (list === null) return null
+    if (list === null) return stream
     message.push(list)
   }
   return message

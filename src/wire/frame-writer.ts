@@ -9,13 +9,13 @@ import {
   type Checksum,
   type PeerMessage,
 } from './peer-frames.ts'
-import { compact, compactVersion } from './compact-messages.ts'
+import { compact, compactStream, compactVersion } from './compact-messages.ts'
 import { flatBytes, lengthenFlat, listBytes, writeFlat } from './flat-messages.ts'
 import { joinCrc32 } from './join-crc32.ts'
 import { piecesOf } from './pieces.ts'
 import { follows, further, isJoinable, runVersion } from './publish-runs.ts'
 import { topicKinds } from './topic-messages.ts'
-import type { Publish } from './topic-messages.ts'
+import type { Events, Publish } from './topic-messages.ts'
 import { minPeerVersion } from './versions.ts'
 
 export interface FrameWriterOptions {
@@ -79,7 +79,8 @@ export class FrameWriter {
     const publish = this.version >= runVersion && isJoinable(message) ? message : null
     if (publish !== null && this.#join(publish)) return true
     this.#run = null
-    const flat = this.version >= compactVersion ? compact(message) : message
+    const isCompact = this.version >= compactVersion
+    const flat = isCompact ? compact(message) : message
     const most = flatBytes(flat)
     if (most + frameOverheadBytes <= this.#targetFrameBytes) {
       this.#makeRoom(most)
@@ -88,7 +89,8 @@ export class FrameWriter {
       this.#count++
       return true
     }
-    const packed = message[0] === topicKinds.events ? packedOnce(message) : packr.pack(message)
+    const isStream = message[0] === topicKinds.events
+    const packed = isStream ? packedOnce(message as Events, isCompact) : packr.pack(message)
     if (packed.length + frameOverheadBytes <= this.#maxFrameBytes) this.#put(packed)
     else if (packed.length > this.#maxMessageBytes) return false
     else for (const piece of piecesOf(packed, this.#maxFrameBytes)) this.#put(packr.pack(piece))
@@ -205,9 +207,15 @@ const packr = new Packr({ useRecords: false, useToJSON: false, variableMapSize: 
  * The stream of a topic that was packed last. It goes to one node after the other, and nobody changes
  * it meanwhile.
  */
-let latest: { readonly message: PeerMessage; readonly packed: Buffer } | null = null
+let latest: {
+  readonly stream: Events
+  readonly isCompact: boolean
+  readonly packed: Buffer
+} | null = null
 
-function packedOnce(message: PeerMessage): Buffer {
-  if (latest?.message !== message) latest = { message, packed: packr.pack(message) }
+function packedOnce(stream: Events, isCompact: boolean): Buffer {
+  if (latest?.stream !== stream || latest.isCompact !== isCompact) {
+    latest = { stream, isCompact, packed: packr.pack(isCompact ? compactStream(stream) : stream) }
+  }
   return latest.packed
 }

@@ -79,6 +79,21 @@ test('the usual ones are flat', () => {
   fc.assert(fc.property(usual, (message) => flatBytes(compact(message)) < Infinity))
 })
 
+test('a long stream has no keys either, except for a node of version 1 that gets the same one', () => {
+  const events = fc.array(usualEvent, { minLength: 17, maxLength: 200 })
+  const news = { kind: 'pres', to: 'watchers', what: 'msg', seq: 1, needs: 3, anyOf: 0 }
+  fc.assert(
+    fc.property(events, (some) => {
+      const stream = [topicKinds.events, 'grp', 1, [...some, news]] as const
+      for (const version of [compactVersion, 1, compactVersion]) {
+        const bytes = frames([stream], version)
+        expect(read(bytes)).toEqual([stream])
+        expect(bytes.includes('anyOf')).toBe(version === 1)
+      }
+    }),
+  )
+})
+
 test('a node that speaks version 1 gets no compact form', () => {
   fc.assert(
     fc.property(usual, (message) => {
