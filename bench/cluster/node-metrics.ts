@@ -1,4 +1,6 @@
 import { adminCall } from '../../src/admin/admin-call.ts'
+import { defaultOptions } from '../../src/config/options.ts'
+import { eventually } from '../deadline.ts'
 import type { BenchTarget } from './bench-target.ts'
 import { rounded } from '../load/latencies.ts'
 
@@ -60,6 +62,22 @@ export class NodeWatch {
       max = largest(max, valueIn(text, 'flotilla_nodejs_eventloop_lag_max_seconds') * 1_000)
     }
     return { ...sum, loopP99Ms: rounded(p99, 1), loopMaxMs: rounded(max, 1) }
+  }
+}
+
+/** A slow disk takes minutes for it, ms. */
+const reserveMs = 600_000
+
+/** Resolves when the nodes of a temporary cluster have written their reserves for a full disk, as they do once in their lives. */
+export async function reservesAreWhole({ admins }: BenchTarget): Promise<void> {
+  const wanted = defaultOptions()['disk-reserve-bytes']
+  for (const { address } of admins) {
+    const isWhole = async (): Promise<void> => {
+      const { body } = await adminCall(address, { method: 'GET', path: '/metrics', timeoutMs })
+      const bytes = valueIn(String(body), 'flotilla_disk_reserve_bytes') // NaN: an older build keeps none
+      if (bytes < wanted) throw new Error(`${bytes} of ${wanted} bytes`)
+    }
+    await eventually(reserveMs, 'a node has not written its reserve', isWhole, undefined, 1_000)
   }
 }
 

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { ownCluster } from '../cluster/bench-target.ts'
 import type { BenchTarget } from '../cluster/bench-target.ts'
 import type { MeasuredCluster } from '../cluster/measured-cluster.ts'
+import { reservesAreWhole } from '../cluster/node-metrics.ts'
 import { useOver } from '../cluster/process-usage.ts'
 import { eventually } from '../deadline.ts'
 import { BenchUsers } from '../load/bench-users.ts'
@@ -52,6 +53,8 @@ export async function benchRest(
     }
   }
   await publish(0)
+  tell('  the nodes write their reserves for a full disk')
+  await reservesAreWhole(target)
   const chats = new ManyChats(target.urls)
   const rows = []
   for (let run = 0; run < runs; run++) {
@@ -112,10 +115,7 @@ export const restCommand = measurement(
       .option('fill', number(0, 'messages that are published in each run, before the calm'))
       .option(
         'settle',
-        number(
-          30_000,
-          'ms of calm before CPU is counted: a first start takes space for its reserve until then',
-        ),
+        number(30_000, 'ms of calm before CPU is counted; V8 goes on compiling for minutes'),
       )
       .option('seconds', number(20, 'for how long it is counted')),
   async (target, argv) => {

@@ -55,6 +55,7 @@ const versions = [
   '0.3.37',
   '0.3.38',
   '0.3.39',
+  '0.3.40',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
