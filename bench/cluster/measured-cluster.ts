@@ -69,7 +69,7 @@ export class MeasuredCluster {
   /** Settles when every node is ready. */
   static async start(wish: ClusterWish): Promise<MeasuredCluster> {
     const { dir, nodes, options, build } = wish
-    const program = programOf(build === undefined ? packageFolder() : resolve(build))
+    const { program, version } = serverOf(build === undefined ? packageFolder() : resolve(build))
     const basePort = await freeBlock(4 * nodes, somewhere(10_000))
     const folder = await openClusterFolder({
       dir,
@@ -80,7 +80,7 @@ export class MeasuredCluster {
       environment: process.env,
       tls: wish.isTls,
     })
-    if (build !== undefined) withoutApi(folder.file)
+    if (/^0\.[01]\./.test(version)) withoutApi(folder.file)
     const links = wish.withCuts ? await proxiesBetween(folder) : []
     const runner = [...(wish.pinned ?? []), wish.runtime ?? process.execPath]
     const cluster = new MeasuredCluster(folder, program, links, runner)
@@ -180,19 +180,22 @@ function withoutApi(file: string): void {
   writeFileSync(file, JSON.stringify(cluster))
 }
 
-/** Its package says where the program is. */
-function programOf(checkout: string): string {
+/** Its package says where the program is, and of which version. */
+function serverOf(checkout: string): { readonly program: string; readonly version: string } {
   const file = join(checkout, 'package.json')
-  const bin = existsSync(file)
-    ? (JSON.parse(readFileSync(file, 'utf8')) as { bin?: { flotilla?: string } }).bin?.flotilla
-    : undefined
-  const program = bin === undefined ? undefined : join(checkout, bin)
+  const { bin, version = '' } = JSON.parse(
+    existsSync(file) ? readFileSync(file, 'utf8') : '{}',
+  ) as {
+    bin?: { flotilla?: string }
+    version?: string
+  }
+  const program = bin?.flotilla === undefined ? undefined : join(checkout, bin.flotilla)
   if (program === undefined || !existsSync(program))
     throw new CommandFailed(
       'usage',
       `--build ${checkout}: there is no built server; run npm ci && npm run build there`,
     )
-  return program
+  return { program, version }
 }
 
 /** Two measurements that start at the same time should not find the same ports free. */
