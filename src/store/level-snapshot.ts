@@ -14,9 +14,11 @@ const maxPairsPerChunk = 4_096
 export async function readRange(db: PlainLevel, query: RangeQuery): Promise<Pair[]> {
   const { limit = Infinity, maxBytes = Infinity, reverse = false } = query
   const highWaterMarkBytes = Math.min(readAheadBytes, maxBytes)
+  // A read unpacks a block of each level, and its neighbours are often read next. By default an iterator keeps none in the cache.
+  const options = { reverse, highWaterMarkBytes, fillCache: true }
   const iterators = LevelRows.open(
     db,
-    rawRanges(query).map(({ gte, lt }) => ({ gte, lt, reverse, highWaterMarkBytes })),
+    rawRanges(query).map(({ gte, lt }) => ({ gte, lt, ...options })),
   )
   const cursor = new RowCursor(iterators, query)
   const found: Pair[] = []
