@@ -6,8 +6,8 @@ import { pickTarget, scopeOf, spare, usable } from './nemesis.ts'
 import type { Complaint, Nemesis } from './nemesis.ts'
 
 /**
- * What a node says when it, or the cluster, finds that its memory is not what it was. RAFT-6: the
- * leader counts on entries that the node no longer has.
+ * What a node says when it, or the cluster, finds that its memory is not what it was. RAFT-6: what
+ * versions before 0.3.41 say if the leader counts on entries that the node no longer has.
  */
 const identityWords =
   /wiped|identity|incarnation|another|unknown member|removed|lost|older|old copy|behind|refill|damaged|replace|RAFT-6/i

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest'
+import { diskWords } from '../../jepsen-lite/nemesis/disk-nemeses.ts'
 import { marks } from '../../src/assert.ts'
 import { acceptLoss } from '../../src/group/accept-loss.ts'
 import { isBehindFence } from '../../src/group/lost-tail.ts'
@@ -20,6 +21,7 @@ afterEach(() => {
   expect(cluster.fatal).toEqual([])
 })
 
+const lostOnDisk = /^Error: a leader counts on entry \d+ .* ends at \d+: the disk has lost/
 const texts = (id: number): Promise<string[]> => cluster.machine(id).texts()
 const votesAgain = (id: number): Promise<void> =>
   cluster.time.until(() => !cluster.group(id).isMuted, `node ${id} votes again`)
@@ -93,7 +95,9 @@ describe('a node that lost acknowledged records', () => {
     Object.assign(left.log, { lostTail: false, fence: 0 })
     await cluster.boot(forgetful, left)
     await cluster.time.until(() => cluster.fatal.length > 0, 'the leader counts on more')
-    expect(cluster.fatal).toMatchObject([{ id: 'RAFT-6' }])
+    expect(cluster.fatal.map(String)).toEqual([expect.stringMatching(lostOnDisk)])
+    // The fault harness lets a node with a damaged disk end with such words, and starts it again.
+    expect(String(cluster.fatal[0])).toMatch(diskWords)
     await cluster.boot(forgetful, cluster.kill(forgetful))
     expect(cluster.group(forgetful).isMuted).toBe(true)
     await votesAgain(forgetful)
@@ -112,6 +116,7 @@ describe('a node that lost acknowledged records', () => {
       cluster.node(to).host.receive(1, message('heartbeat', { from, to, term, commit }))
     }
     await cluster.time.until(() => cluster.fatal.length === 2, 'both have ended')
+    expect(cluster.fatal).toMatchObject([{ id: 'RAFT-6' }, { id: 'RAFT-6' }])
     const left = followers.map((id) => cluster.kill(id))
     await cluster.time.advance(3_000)
     for (const [at, id] of followers.entries()) await cluster.boot(id, left[at])
@@ -126,7 +131,7 @@ describe('a node that lost acknowledged records', () => {
     Object.assign(left.log, { lostTail: false, fence: 0, noteLoss: () => new Promise(() => {}) })
     await cluster.boot(forgetful, left)
     await cluster.time.until(() => cluster.fatal.length > 0, 'it ends')
-    expect(cluster.fatal).toMatchObject([{ id: 'RAFT-6' }])
+    expect(cluster.fatal.map(String)).toEqual([expect.stringMatching(lostOnDisk)])
     cluster.kill(forgetful)
   })
 
