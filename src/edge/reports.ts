@@ -10,6 +10,11 @@ import type { ProxyTopic } from './proxy-topic.ts'
 
 /** Reports to the owner of one partition that are under way. Above: the others wait, unless something happens in their topic. */
 export const maxReports = 16
+/**
+ * The same for all partitions of a node together. Owners work through reports in the order of arrival, so each step of a publish
+ * waits for as long as they need for those under way. A partition may always have one, and one with few topics sends all at once.
+ */
+export const maxReportsOfNode = 48
 
 export interface ReportsDeps {
   readonly calls: Calls
@@ -47,6 +52,8 @@ export class Reports {
   readonly #repeats = new Map<ProxyTopic, boolean>()
   readonly #gauge: Gauge
   #waiting = 0
+  /** `open` of all lanes. */
+  #open = 0
   #uses = 0
 
   constructor(deps: ReportsDeps) {
@@ -116,8 +123,10 @@ export class Reports {
     if (lane === undefined || !hasListeners(proxy)) return
     proxy.isUnconfirmed = true
     lane.open++
+    this.#open++
     this.#send(proxy, () => {
       lane.open--
+      this.#open--
       this.#goOn(proxy.partition, lane)
     })
   }
@@ -152,13 +161,18 @@ export class Reports {
   }
 
   #goOn(partition: GroupId, lane: Lane): void {
-    while (lane.open < maxReports) {
+    while (this.#hasRoom(lane)) {
       const proxy = lane.turns.next().value
       if (proxy === undefined) break
       this.#takeWaiting(proxy)
       this.#sendDue(proxy)
     }
     if (lane.isLate && lane.open === 0) this.#sayLate(partition, lane, false)
+  }
+
+  #hasRoom({ open, proxies }: Lane): boolean {
+    if (open >= maxReports) return false
+    return open === 0 || proxies.size <= maxReports || this.#open < maxReportsOfNode
   }
 
   #sayLate(partition: GroupId, lane: Lane, isLate: boolean): void {
