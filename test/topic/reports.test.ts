@@ -2,13 +2,14 @@ import { expect, test } from 'vitest'
 import { rowsPerStep } from '../../src/chat/open.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { selfKeys } from '../../src/chat/topic-rows.ts'
-import { maxReports } from '../../src/edge/reports.ts'
+import { maxReports, maxReportsOfNode } from '../../src/edge/reports.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { Grace, maxDueAtOnce } from '../../src/owner/grace.ts'
 import { maxLoads } from '../../src/partition/entity-memory.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
+import { partitionOf } from '../../src/ids/routing-key.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
@@ -22,14 +23,14 @@ const readMs = 200
  * One partition, owned by node 1. Anna on node 2 has many groups open; `quiet` is the one that she has not used for longest, and
  * Ben on node 3 has that one open, too. Reads of node 4, the next owner, are slow.
  */
-async function scene() {
-  const world = await new World(4, 10_000, 1).start(1)
+async function scene(partitions = 1, topicCount = count) {
+  const world = await new World(4, 10_000, partitions).start(1)
   const [anna, ben] = [2, 3].map(
     (node) => new Client(world, node, userIdFromHalves(1, node), `s${node}`),
   ) as [Client, Client]
   await account(world, 2, anna.uid, 'anna')
   await account(world, 3, ben.uid, 'ben')
-  const topics = Array.from({ length: count }, (_, i) => grpTopic(7, i + 1))
+  const topics = Array.from({ length: topicCount }, (_, i) => grpTopic(7, i + 1))
   const quiet = topics[0] as TopicName
   await ben.sub(quiet, { create: 'grp' }, 'new')
   await anna.sub(quiet)
@@ -50,7 +51,7 @@ async function scene() {
   const { store } = world.node(4)
   const range = store.range.bind(store)
   const change = async (): Promise<void> => {
-    world.groups[1]!.elect(4)
+    for (const group of world.groups.slice(1)) group.elect(4)
     store.range = async (query) => {
       if (query.limit !== rowsPerStep) return range(query) // of the sweeper
       reads.most = Math.max(reads.most, ++reads.now)
@@ -71,6 +72,26 @@ test('a new owner gets a few reports at a time, the topics that were used last f
   expect(reported()).toHaveLength(maxReports)
   expect(reported()[0]).toBe(topics[50])
   await world.settle(5_000)
+  expect(reported().toSorted()).toEqual(topics.toSorted())
+})
+
+test('however many partitions have a new owner, few reports are under way, and each partition goes on', async () => {
+  const partitions = 8
+  const { world, topics, sent, reported, change } = await scene(partitions, 4 * maxReports * partitions)
+  await change()
+  expect(reported().length).toBeLessThan(maxReportsOfNode + partitions)
+  const begun = sent.filter(({ from, message: m }) => from === 2 && m[0] === topicKinds.reporting)
+  expect(begun).toHaveLength(partitions)
+  expect(new Set(reported().map((name) => partitionOf(name, partitions))).size).toBe(partitions)
+  await world.settle(10_000)
+  expect(reported().toSorted()).toEqual(topics.toSorted())
+})
+
+test('partitions with few topics report all of them at once, also if that is more than a node otherwise sends', async () => {
+  const partitions = 16
+  const { topics, reported, change } = await scene(partitions, 6 * partitions)
+  expect(topics.length).toBeGreaterThan(maxReportsOfNode + partitions)
+  await change()
   expect(reported().toSorted()).toEqual(topics.toSorted())
 })
 
