@@ -16,11 +16,16 @@ import { encodeChunk } from './snapshot-chunk.ts'
 const chunkBytes = 256 * 1024
 /**
  * Snapshots that this node sends at a time. Above: later, because Raft asks again. But a node to which none is on its way always
- * gets one: streams to a node whose disk hangs never end.
+ * gets one: streams to a node whose disk hangs last long.
  */
 const maxStreams = 4
 /** A snapshot that nobody fetches is dropped after this many ticks. */
 const idleTicks = 100
+/**
+ * A stream is broken off if its receiver takes no chunk for so long, ms. Its view keeps the files that the store merges, and what
+ * people delete, so a disk that hangs on one node would fill those of the others.
+ */
+export const maxStallMs = 300_000
 
 /**
  * `unanswered`: all rows were sent. The follower may have been stopped while it put them in place, and then its next start
@@ -31,7 +36,8 @@ type StreamEnd = 'installed' | 'unanswered' | 'broken'
 interface Offer {
   readonly index: Index
   readonly view: StoreSnapshot
-  users: number
+  /** Streams that still read the view. */
+  readers: number
   ticks: number
 }
 
@@ -44,6 +50,7 @@ export class SnapshotSource {
   readonly #store: Store
   readonly #bulk: BulkPort | undefined
   readonly #logger: Logger
+  readonly #timers: Timers
   readonly #guard: (task: () => void) => void
   readonly #isExchanging: (id: GroupId) => boolean
   readonly #offers = new Map<Group, Offer>()
@@ -79,6 +86,7 @@ export class SnapshotSource {
     this.#store = deps.store
     this.#bulk = deps.bulk
     this.#logger = deps.logger
+    this.#timers = deps.timers
     this.#guard = deps.guard
     const { metrics } = deps
     this.#meters = {
@@ -126,7 +134,7 @@ export class SnapshotSource {
       group.snapshotSent(m.to, false)
       return
     }
-    offer.users++
+    offer.readers++
     const stream = { group, chunks: 0 }
     this.#streams.set(m, stream)
     const moved = (): void => void stream.chunks++
@@ -141,7 +149,7 @@ export class SnapshotSource {
 
   tick(): void {
     for (const [group, offer] of this.#offers) {
-      if (offer.users === 0 && --offer.ticks <= 0) this.forget(group)
+      if (offer.readers === 0 && --offer.ticks <= 0) this.forget(group)
     }
   }
 
@@ -151,7 +159,7 @@ export class SnapshotSource {
     this.#offers.delete(group)
     group.log.offerSnapshot(null)
     // The last stream that reads the view closes it.
-    if (offer.users === 0) this.#close(offer)
+    if (offer.readers === 0) this.#close(offer)
   }
 
   close(): void {
@@ -189,26 +197,31 @@ export class SnapshotSource {
       if (index < log.snapshotFrom) return false
       const meta: SnapshotMeta = { index, term: log.term(index), conf: log.confAt(index) }
       const view = this.#store.snapshot()
-      this.#offers.set(group, { index, view, users: 0, ticks: idleTicks })
+      this.#offers.set(group, { index, view, readers: 0, ticks: idleTicks })
       log.offerSnapshot({ meta, data: Uint8Array.of(dataFormat) })
       return true
     })
     if (isMade === true) this.#guard(() => group.askAgain())
   }
 
-  async #stream(group: Group, { view }: Offer, m: Message, moved: () => void): Promise<StreamEnd> {
+  async #stream(group: Group, offer: Offer, m: Message, moved: () => void): Promise<StreamEnd> {
     let sink: BulkSink | undefined
     let end: StreamEnd = 'broken'
     try {
-      const opened = (this.#bulk as BulkPort).openBulk(m.to, encodeRaft(group.id, m))
-      sink = opened
-      await view.iterate(groupRange(group.id), chunkBytes, async (pairs) => {
-        const chunk = encodeChunk(pairs)
-        await this.#pass(chunk.length)
-        if (group.isOpen) await opened.write(chunk)
-        moved()
-        return group.isOpen
-      })
+      try {
+        const opened = (this.#bulk as BulkPort).openBulk(m.to, encodeRaft(group.id, m))
+        sink = opened
+        await offer.view.iterate(groupRange(group.id), chunkBytes, async (pairs) => {
+          const chunk = encodeChunk(pairs)
+          await this.#pass(chunk.length)
+          if (group.isOpen) await this.#write(opened, chunk)
+          moved()
+          return group.isOpen
+        })
+      } finally {
+        // Not only when the follower answers: it may wait for hours for the space to put the rows in place.
+        this.#release(group, offer)
+      }
       if (group.isOpen) {
         end = 'unanswered'
         await sink.end()
@@ -219,6 +232,15 @@ export class SnapshotSource {
     }
     sink?.abort()
     return end
+  }
+
+  #write(sink: BulkSink, chunk: Uint8Array): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const cancel = this.#timers.after(maxStallMs, () =>
+        reject(new Error(`the follower has taken nothing for ${maxStallMs} ms: check its disk`)),
+      )
+      sink.write(chunk).finally(cancel).then(resolve, reject)
+    })
   }
 
   /** Resolves when `bytes` more may be sent. Copies of files share this rate, because they share the line. */
@@ -237,11 +259,13 @@ export class SnapshotSource {
   #sent(group: Group, offer: Offer, m: Message, end: StreamEnd): void {
     const ok = end === 'installed'
     this.#streams.delete(m)
-    offer.users--
     ;(ok ? this.#meters.sent : this.#meters.failed).add()
     if (ok) this.#logger.info({ group: group.id, to: m.to, index: offer.index }, 'snapshot sent')
     if (group.isOpen) this.#guard(() => group.snapshotSent(m.to, end !== 'broken'))
-    if (offer.users > 0) return
+  }
+
+  #release(group: Group, offer: Offer): void {
+    if (--offer.readers > 0) return
     // The next follower gets a newer one.
     if (this.#offers.get(group) === offer) this.forget(group)
     else this.#close(offer)

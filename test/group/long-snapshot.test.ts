@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
+import { maxStallMs } from '../../src/group/snapshot-source.ts'
 import { groupRange } from '../../src/store/keys.ts'
 import { Cluster } from './cluster.ts'
 import { catchUp, leaveBehind, writeTo } from './left-behind.ts'
@@ -38,6 +39,44 @@ test('a node that was stopped while it put the rows of a snapshot in place does 
   await cluster.boot(id, left)
   await catchUp(cluster, id)
   expect(cluster.bulksOpened).toBe(before)
+})
+
+/** The views that any node opens from now on, and has not closed. */
+function openViews(): Set<unknown> {
+  const open = new Set<unknown>()
+  for (const { store } of cluster.up) {
+    const snapshot = store.snapshot.bind(store)
+    store.snapshot = () => {
+      const view = snapshot()
+      const close = view.close.bind(view)
+      open.add(view)
+      view.close = () => (open.delete(view), close())
+      return view
+    }
+  }
+  return open
+}
+
+test('a leader keeps no view of its store while the follower puts the rows in place', async () => {
+  await start()
+  const views = openViews()
+  await untilExchange()
+  expect(cluster.bulksOpened).toBe(1)
+  expect(views.size).toBe(0)
+})
+
+test('nor for ever while a follower takes nothing; that one is refilled when it goes on', async () => {
+  await start()
+  const { id, left } = await leaveBehind(cluster)
+  const views = openViews()
+  cluster.stuckTo = id
+  await cluster.boot(id, left)
+  await cluster.time.until(() => cluster.bulksOpened === 1, 'the snapshot hangs')
+  await cluster.time.advance(maxStallMs - 1_000)
+  expect([cluster.bulksOpened, views.size]).toEqual([1, 1])
+  cluster.stuckTo = null
+  await catchUp(cluster, id)
+  expect([cluster.bulksOpened, views.size]).toEqual([2, 0])
 })
 
 test('the log tells how far a long snapshot is, while it arrives and while it is put in place', async () => {
