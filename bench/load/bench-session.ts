@@ -1,4 +1,5 @@
 import { ClientSocket } from '../../jepsen-lite/client/web-socket.ts'
+import { Unanswered } from './unanswered.ts'
 
 /**
  * A request was refused or got no answer. `code` is that of the ctrl, or `closed`, or `no-answer`.
@@ -61,9 +62,8 @@ export class BenchSession {
   user = ''
   /** Topics to which this session is attached, or is being attached. */
   readonly attached = new Map<string, { ok: boolean; done: Promise<void> }>()
-  readonly #waiting = new Map<number, Waiting>()
+  readonly #waiting = new Unanswered<Waiting>()
   #socket!: ClientSocket
-  #next = 1
   #sweep: NodeJS.Timeout | undefined
   #closed = false
 
@@ -91,8 +91,7 @@ export class BenchSession {
         reject(new Refused('closed'))
         return
       }
-      const id = this.#next++
-      this.#waiting.set(id, { resolve, reject, dueMs: performance.now() + deadlineMs })
+      const id = this.#waiting.add({ resolve, reject, dueMs: performance.now() + deadlineMs })
       this.#socket.send(text(String(id)))
       this.#sweep ??= setInterval(() => this.#expire(), sweepMs).unref()
     })
@@ -200,9 +199,8 @@ export class BenchSession {
   }
 
   #answer(id: string | undefined, reply: Reply): void {
-    const waiting = this.#waiting.get(Number(id))
+    const waiting = this.#waiting.take(Number(id))
     if (waiting === undefined) return
-    this.#waiting.delete(Number(id))
     if (reply.code < 400) waiting.resolve(reply)
     else waiting.reject(new Refused(reply.code))
   }
@@ -213,18 +211,14 @@ export class BenchSession {
 
   #expire(): void {
     const now = performance.now()
-    for (const [id, { dueMs, reject }] of this.#waiting) {
-      if (dueMs > now) continue
-      this.#waiting.delete(id)
-      reject(new Refused('no-answer'))
-    }
+    const late = this.#waiting.takeAll(({ dueMs }) => dueMs <= now)
+    for (const { reject } of late) reject(new Refused('no-answer'))
   }
 
   #end(): void {
     this.#closed = true
     clearInterval(this.#sweep)
-    for (const { reject } of this.#waiting.values()) reject(new Refused('closed'))
-    this.#waiting.clear()
+    for (const { reject } of this.#waiting.takeAll()) reject(new Refused('closed'))
     this.attached.clear()
   }
 }

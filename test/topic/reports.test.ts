@@ -77,7 +77,10 @@ test('a new owner gets a few reports at a time, the topics that were used last f
 
 test('however many partitions have a new owner, few reports are under way, and each partition goes on', async () => {
   const partitions = 8
-  const { world, topics, sent, reported, change } = await scene(partitions, 4 * maxReports * partitions)
+  const { world, topics, sent, reported, change } = await scene(
+    partitions,
+    4 * maxReports * partitions,
+  )
   await change()
   expect(reported().length).toBeLessThan(maxReportsOfNode + partitions)
   const begun = sent.filter(({ from, message: m }) => from === 2 && m[0] === topicKinds.reporting)

@@ -1,4 +1,5 @@
 import { ClientSocket } from '../../../jepsen-lite/client/web-socket.ts'
+import { Unanswered } from '../../load/unanswered.ts'
 import type { Connection } from '../system.ts'
 
 interface Waiting {
@@ -12,10 +13,9 @@ const connectDeadlineMs = 10_000
 
 /** A client of the ceiling, over the same WebSocket as those of Flotilla. */
 export class CeilingConnection implements Connection {
-  readonly #waiting = new Map<number, Waiting>()
+  readonly #waiting = new Unanswered<Waiting>()
   #socket!: ClientSocket
   #onBody: (bytes: Buffer) => void = () => {}
-  #next = 0
 
   static async open(port: number): Promise<CeilingConnection> {
     const connection = new CeilingConnection()
@@ -41,8 +41,7 @@ export class CeilingConnection implements Connection {
 
   #ask(text: (i: number) => string): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#waiting.set(this.#next, { resolve, reject })
-      this.#socket.send(text(this.#next++))
+      this.#socket.send(text(this.#waiting.add({ resolve, reject })))
     })
   }
 
@@ -52,12 +51,10 @@ export class CeilingConnection implements Connection {
       return
     }
     const i = Number(frame.toString('latin1', '{"a":'.length, frame.length - 1))
-    this.#waiting.get(i)?.resolve()
-    this.#waiting.delete(i)
+    this.#waiting.take(i)?.resolve()
   }
 
   #end(): void {
-    for (const { reject } of this.#waiting.values()) reject(new Error('closed'))
-    this.#waiting.clear()
+    for (const { reject } of this.#waiting.takeAll()) reject(new Error('closed'))
   }
 }

@@ -1,4 +1,5 @@
 import { connect as dial } from 'node:net'
+import { Unanswered } from '../../load/unanswered.ts'
 import { CeilingLink, packed } from './ceiling-link.ts'
 import type { ToFollower, ToLeader } from './ceiling-link.ts'
 import type { CeilingLog } from './ceiling-log.ts'
@@ -13,8 +14,7 @@ export class Follower implements Replica {
   readonly #deliver: (first: number, bodies: readonly string[]) => void
   #link!: CeilingLink<ToLeader, ToFollower>
   #publishes: [n: number, body: string][] = []
-  readonly #waiting = new Map<number, (seq: number) => void>()
-  #next = 0
+  readonly #waiting = new Unanswered<(seq: number) => void>()
   /** From the first entry that is not delivered yet. */
   #undelivered: string[] = []
   #unstored: string[] = []
@@ -43,8 +43,7 @@ export class Follower implements Replica {
         this.#publishes = []
       })
     }
-    this.#waiting.set(this.#next, done)
-    this.#publishes.push([this.#next++, body])
+    this.#publishes.push([this.#waiting.add(done), body])
   }
 
   #take(message: ToFollower): void {
@@ -59,14 +58,9 @@ export class Follower implements Replica {
       if (!this.#storing) void this.#store()
     } else {
       const [, commit, answers] = message
-      for (let i = 0; i < answers.length; i += 2) this.#answer(answers[i]!, answers[i + 1]!)
+      for (let i = 0; i < answers.length; i += 2) this.#waiting.take(answers[i]!)?.(answers[i + 1]!)
       this.#learn(commit)
     }
-  }
-
-  #answer(n: number, seq: number): void {
-    this.#waiting.get(n)?.(seq)
-    this.#waiting.delete(n)
   }
 
   /** Links keep the order, so what the leader says is committed has come. */

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { Unanswered } from '../../load/unanswered.ts'
 
 /**
  * As much of the NATS client protocol (docs.nats.io, "Client Protocol") as a load needs: requests with
@@ -7,11 +8,10 @@ import { randomBytes } from 'node:crypto'
 export class NatsProtocol {
   readonly #write: (text: string) => void
   readonly #inbox = `_INBOX.${randomBytes(6).toString('hex')}`
-  readonly #requests = new Map<number, Waiting<Buffer>>()
+  readonly #requests = new Unanswered<Waiting<Buffer>>()
   readonly #pings: Waiting<void>[] = []
   /** By subscription number; 0 is the inbox. */
   readonly #subscribers: ((body: Buffer) => void)[] = []
-  #nextRequest = 0
   #rest: Buffer | undefined
   #ended: Error | undefined
 
@@ -32,8 +32,7 @@ export class NatsProtocol {
         reject(this.#ended)
         return
       }
-      const n = this.#nextRequest++
-      this.#requests.set(n, { resolve, reject })
+      const n = this.#requests.add({ resolve, reject })
       this.#write(`PUB ${subject} ${this.#inbox}.${n} ${Buffer.byteLength(body)}\r\n${body}\r\n`)
     })
   }
@@ -59,8 +58,7 @@ export class NatsProtocol {
   /** Whatever is still waited for is refused. */
   end(error: Error): void {
     this.#ended ??= error
-    for (const { reject } of [...this.#requests.values(), ...this.#pings]) reject(this.#ended)
-    this.#requests.clear()
+    for (const { reject } of [...this.#requests.takeAll(), ...this.#pings]) reject(this.#ended)
     this.#pings.length = 0
   }
 
@@ -108,9 +106,8 @@ export class NatsProtocol {
   }
 
   #answer(n: number, body: Buffer, status: string): void {
-    const waiting = this.#requests.get(n)
+    const waiting = this.#requests.take(n)
     if (waiting === undefined) return
-    this.#requests.delete(n)
     if (/^NATS\/1\.0 [45]/.test(status)) {
       waiting.reject(new Error(`nats: ${status.slice('NATS/1.0 '.length).trim()}`))
     } else waiting.resolve(body)
