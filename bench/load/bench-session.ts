@@ -62,7 +62,7 @@ export class BenchSession {
   user = ''
   /** Topics to which this session is attached, or is being attached. */
   readonly attached = new Map<string, { ok: boolean; done: Promise<void> }>()
-  readonly #waiting = new Unanswered<Waiting>()
+  readonly #waiting = new Unanswered<Waiting>(1)
   #socket!: ClientSocket
   #sweep: NodeJS.Timeout | undefined
   #closed = false

@@ -1,5 +1,5 @@
 /**
- * Requests that wait for their answers, by the numbers that this gives them, from 1 on.
+ * Requests that wait for their answers, by the numbers that this gives them.
  *
  * No `Map`: V8 replaces the table of one again and again while keys come and go, and each old table keeps the next one and its values
  * alive until all garbage is collected. That was a third of the processor time of a load, which shares its cores with the servers.
@@ -7,7 +7,12 @@
 export class Unanswered<T> {
   /** From the oldest that waits on. Undefined: answered. */
   readonly #requests: (T | undefined)[] = []
-  #first = 1
+  #first: number
+
+  /** `first`: the number of the first request. */
+  constructor(first = 0) {
+    this.#first = first
+  }
 
   /** Returns the number of the request. */
   add(request: T): number {

@@ -12,7 +12,7 @@ test('each request is taken once by its number, in whatever order answers come, 
   )
   fc.assert(
     fc.property(fc.array(step, { maxLength: 100, size: 'max' }), (steps) => {
-      const unanswered = new Unanswered<number>()
+      const unanswered = new Unanswered<number>(1)
       const waiting = new Set<number>()
       let last = 0
       for (const it of steps) {
