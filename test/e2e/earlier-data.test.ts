@@ -56,6 +56,7 @@ const versions = [
   '0.3.38',
   '0.3.39',
   '0.3.40',
+  '0.3.41',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
