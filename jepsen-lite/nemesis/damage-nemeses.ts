@@ -1,6 +1,6 @@
 import { sleep } from '../sleep.ts'
 import type { DamageKind, World } from '../world/world.ts'
-import { diskWords } from './disk-nemeses.ts'
+import { diskWords, lostEntryWords } from './disk-nemeses.ts'
 import { scopeOf, spare, usable } from './nemesis.ts'
 import type { Fault, Nemesis, NemesisContext } from './nemesis.ts'
 
@@ -62,9 +62,12 @@ async function damaged(
       for (let i = 0; i < times; i++) done.push(await disk.damage(prng, prng.pick(kinds)))
       // Some damage shows only when it is read.
       world.allowEnd(node, diskWords, 'again')
+      // The damage may have taken its last entries without a trace.
+      world.allowEnd(node, lostEntryWords, 'again')
       const from = performance.now()
       await world.restart(node)
       isHealed = await servesBy(world, node, from + healDeadlineMs)
+      if (isHealed) world.forbidEnd(node, lostEntryWords)
       const aside = disk.setAside.filter((it) => !before.has(it))
       effect = [
         `${node}: ${done.join(', ')}`,

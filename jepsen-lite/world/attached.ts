@@ -196,6 +196,10 @@ export class AttachedWorld implements World {
     // Nobody here sees how a process ends.
   }
 
+  forbidEnd(): void {
+    // As above.
+  }
+
   async giveUp(node: string): Promise<void> {
     throw new Error(`${node} is not ours to give up`)
   }

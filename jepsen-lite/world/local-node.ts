@@ -141,6 +141,13 @@ export class LocalNode {
     this.#allowFromNow()
   }
 
+  /** See `World.forbidEnd`. */
+  forbidEnd(words: RegExp): void {
+    for (const list of [this.#supervised, this.#always])
+      if (list.includes(words)) list.splice(list.indexOf(words), 1)
+    this.#allowFromNow()
+  }
+
   /** It is being removed, or may fail to join, and may say so when it ends, whatever else happens to it meanwhile. */
   allowFarewell(words: RegExp): void {
     this.#always.push(words)

@@ -176,6 +176,10 @@ export class LocalWorld implements World {
     this.#node(node).allowEnd(words, then)
   }
 
+  forbidEnd(node: string, words: RegExp): void {
+    this.#node(node).forbidEnd(words)
+  }
+
   get out(): ReadonlySet<string> {
     const lost = [...this.#byName.values()].filter((node) => node.isLost)
     return new Set([...this.#givenUp, ...lost.map(({ name }) => name)])

@@ -53,6 +53,8 @@ export interface World {
    * rest of the run, and it is started again, as a supervisor does it, unless the fault in force allows that end, too.
    */
   allowEnd(node: string, words: RegExp | undefined, then?: AfterEnd): void
+  /** Takes back one `allowEnd` with these words and `again`. */
+  forbidEnd(node: string, words: RegExp): void
   /** The node is out from now on. */
   giveUp(node: string): Promise<void>
   /** What happens when a server is started with another identity, while `node` is down. Nothing of it stays. */

@@ -52,8 +52,6 @@ export class Reports {
   readonly #repeats = new Map<ProxyTopic, boolean>()
   readonly #gauge: Gauge
   #waiting = 0
-  /** `open` of all lanes. */
-  #open = 0
   #uses = 0
 
   constructor(deps: ReportsDeps) {
@@ -123,11 +121,10 @@ export class Reports {
     if (lane === undefined || !hasListeners(proxy)) return
     proxy.isUnconfirmed = true
     lane.open++
-    this.#open++
     this.#send(proxy, () => {
       lane.open--
-      this.#open--
       this.#goOn(proxy.partition, lane)
+      if (lane.waiting.size === 0) this.#passRoomOn()
     })
   }
 
@@ -172,7 +169,24 @@ export class Reports {
 
   #hasRoom({ open, proxies }: Lane): boolean {
     if (open >= maxReports) return false
-    return open === 0 || proxies.size <= maxReports || this.#open < maxReportsOfNode
+    return open === 0 || proxies.size <= maxReports || this.#nodeHasRoom()
+  }
+
+  /** Reports that wait for an owner keep nobody busy, and do not count. */
+  #nodeHasRoom(): boolean {
+    let count = 0
+    for (const [partition, { open }] of this.#lanes)
+      if (open > 0 && this.#deps.calls.ownerOf(partition) !== 0) count += open
+    return count < maxReportsOfNode
+  }
+
+  /** A partition needs its room no longer. Another may have only one report under way, and that may be slow. */
+  #passRoomOn(): void {
+    for (const [partition, lane] of this.#lanes) {
+      if (lane.waiting.size === 0) continue
+      if (!this.#nodeHasRoom()) return
+      this.#goOn(partition, lane)
+    }
   }
 
   #sayLate(partition: GroupId, lane: Lane, isLate: boolean): void {

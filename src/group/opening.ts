@@ -11,8 +11,9 @@ export class GroupDamaged extends Error {
 
   constructor(id: GroupId, what: string) {
     super(
-      `group ${id}: ${what}. Log and store are not of one node at one time: put back a copy of both, ` +
-        'or remove this node from the cluster and let a new one join with an empty data folder',
+      `group ${id}: ${what}. Log and store are not of one node at one time: one was put back by itself, or the disk has lost writes. ` +
+        'Check the disk, remove this node from the cluster and let a new one join with an empty data folder (docs/operating/dead-machine.md). ' +
+        'If it is the only node, put back a copy of both',
     )
   }
 }

@@ -26,6 +26,8 @@ const idleTicks = 100
  * people delete, so a disk that hangs on one node would fill those of the others.
  */
 export const maxStallMs = 300_000
+/** Such a follower refuses further streams while it hangs. Until one has arrived, Raft hears of each that fails so much later, ms. */
+export const afterStallMs = 10_000
 
 /**
  * `unanswered`: all rows were sent. The follower may have been stopped while it put them in place, and then its next start
@@ -55,6 +57,8 @@ export class SnapshotSource {
   readonly #isExchanging: (id: GroupId) => boolean
   readonly #offers = new Map<Group, Offer>()
   readonly #making = new Set<Group>()
+  /** Followers whose stream was broken off for `maxStallMs`, and that have installed none since. */
+  readonly #stalled = new Set<RaftId>()
   readonly #pace: Pace
   readonly #meters: {
     readonly sent: Counter
@@ -214,7 +218,7 @@ export class SnapshotSource {
         await offer.view.iterate(groupRange(group.id), chunkBytes, async (pairs) => {
           const chunk = encodeChunk(pairs)
           await this.#pass(chunk.length)
-          if (group.isOpen) await this.#write(opened, chunk)
+          if (group.isOpen) await this.#write(m.to, opened, chunk)
           moved()
           return group.isOpen
         })
@@ -225,20 +229,24 @@ export class SnapshotSource {
       if (group.isOpen) {
         end = 'unanswered'
         await sink.end()
+        this.#stalled.delete(m.to)
         return 'installed'
       }
     } catch (error) {
       this.#logger.warn({ group: group.id, to: m.to, error: String(error) }, 'snapshot not sent')
     }
     sink?.abort()
+    if (this.#stalled.has(m.to))
+      await new Promise<void>((go) => this.#timers.after(afterStallMs, go))
     return end
   }
 
-  #write(sink: BulkSink, chunk: Uint8Array): Promise<void> {
+  #write(to: RaftId, sink: BulkSink, chunk: Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
-      const cancel = this.#timers.after(maxStallMs, () =>
-        reject(new Error(`the follower has taken nothing for ${maxStallMs} ms: check its disk`)),
-      )
+      const cancel = this.#timers.after(maxStallMs, () => {
+        this.#stalled.add(to)
+        reject(new Error(`the follower has taken nothing for ${maxStallMs} ms: check its disk`))
+      })
       sink.write(chunk).finally(cancel).then(resolve, reject)
     })
   }

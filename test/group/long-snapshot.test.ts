@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
-import { maxStallMs } from '../../src/group/snapshot-source.ts'
+import { afterStallMs, maxStallMs } from '../../src/group/snapshot-source.ts'
 import { groupRange } from '../../src/store/keys.ts'
 import { Cluster } from './cluster.ts'
 import { catchUp, leaveBehind, writeTo } from './left-behind.ts'
@@ -75,8 +75,13 @@ test('nor for ever while a follower takes nothing; that one is refilled when it 
   await cluster.time.advance(maxStallMs - 1_000)
   expect([cluster.bulksOpened, views.size]).toEqual([1, 1])
   cluster.stuckTo = null
+  cluster.breakBulkAfter = 0 // as a follower does that still hangs in the first
+  await cluster.time.advance(1_000 + 3.5 * afterStallMs)
+  expect([cluster.bulksOpened, views.size]).toEqual([4, 0])
+  cluster.breakBulkAfter = Infinity
+  await cluster.time.advance(afterStallMs)
   await catchUp(cluster, id)
-  expect([cluster.bulksOpened, views.size]).toEqual([2, 0])
+  expect([cluster.bulksOpened, views.size]).toEqual([5, 0])
 })
 
 test('the log tells how far a long snapshot is, while it arrives and while it is put in place', async () => {

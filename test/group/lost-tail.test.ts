@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest'
-import { diskWords } from '../../jepsen-lite/nemesis/disk-nemeses.ts'
+import { diskWords, lostEntryWords } from '../../jepsen-lite/nemesis/disk-nemeses.ts'
 import { marks } from '../../src/assert.ts'
 import { acceptLoss } from '../../src/group/accept-loss.ts'
 import { isBehindFence } from '../../src/group/lost-tail.ts'
@@ -96,8 +96,9 @@ describe('a node that lost acknowledged records', () => {
     await cluster.boot(forgetful, left)
     await cluster.time.until(() => cluster.fatal.length > 0, 'the leader counts on more')
     expect(cluster.fatal.map(String)).toEqual([expect.stringMatching(lostOnDisk)])
-    // The fault harness lets a node with a damaged disk end with such words, and starts it again.
-    expect(String(cluster.fatal[0])).toMatch(diskWords)
+    // The fault harness excuses these words only right after it has damaged files.
+    expect(String(cluster.fatal[0])).toMatch(lostEntryWords)
+    expect(String(cluster.fatal[0])).not.toMatch(diskWords)
     await cluster.boot(forgetful, cluster.kill(forgetful))
     expect(cluster.group(forgetful).isMuted).toBe(true)
     await votesAgain(forgetful)

@@ -201,6 +201,18 @@ test('a node that was damaged before is started again, unless a fault waits for 
   await node.close()
 })
 
+test('an end that is no longer allowed is a finding, and the node is not started again', async () => {
+  const node = await nodeAt('console.log("lost"); process.exit(70)', '127.0.0.1:9')
+  const words = /lost/
+  writeFileSync(join(folder, 'n1.log'), '')
+  node.allowEnd(words, 'again')
+  node.forbidEnd(words)
+  node.process.start()
+  await expect.poll(() => node.end?.how, { timeout: 15_000 }).toBe('exit code 70')
+  expect(problemsOf(node)).toHaveLength(1)
+  await node.close()
+})
+
 test.for([
   { says: 'Damaged', isLost: true },
   { says: 'EIO', isLost: false },

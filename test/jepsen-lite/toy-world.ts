@@ -243,6 +243,10 @@ export class ToyWorld implements World {
     // All ends of toys are all right.
   }
 
+  forbidEnd(): void {
+    // As above.
+  }
+
   async giveUp(node: string): Promise<void> {
     this.out.add(node)
     this.down.add(node)

@@ -90,6 +90,30 @@ test('however many partitions have a new owner, few reports are under way, and e
   expect(reported().toSorted()).toEqual(topics.toSorted())
 })
 
+test('reports that wait for an owner take no room from those of other partitions', async () => {
+  const { world, reported } = await scene(8, 8 * 4 * maxReports)
+  for (const partition of [1, 2, 3]) world.groups[partition]!.elect(3)
+  world.cut.add('2 3').add('2 4')
+  await world.settle()
+  world.kill(3)
+  world.groups[8]!.elect(4)
+  await world.settle()
+  expect(reported().filter((name) => partitionOf(name, 8) === 8)).toHaveLength(maxReports)
+})
+
+test('a partition whose only report is slow gets the room of those that are done', async () => {
+  const { world, topics, reported, change } = await scene(8, 8 * 4 * maxReports)
+  const post = world.post.bind(world)
+  let slow: TopicName | undefined
+  world.post = (from, to, m) => {
+    if (from === 2 && m[0] === topicKinds.interest && partitionOf(m[2], 8) === 8) slow ??= m[2]
+    return (m[0] === topicKinds.interest && m[2] === slow) || post(from, to, m)
+  }
+  await change()
+  await world.settle(3_200)
+  expect(new Set(reported()).size).toBe(topics.length - 1)
+})
+
 test('partitions with few topics report all of them at once, also if that is more than a node otherwise sends', async () => {
   const partitions = 16
   const { topics, reported, change } = await scene(partitions, 6 * partitions)
