@@ -261,6 +261,8 @@ beforeAll(async () => {
       node.environment = { FLOTILLA_GRPC_LISTEN: `127.0.0.1:${grpcPorts[i]}` }
   }
   cluster = await TestCluster.start(3, options, 8, 3, prepare, true)
+  // A first {sub} may get 504 while a young cluster still passes its partitions on.
+  await cluster.settled(cluster.nodes.map(({ name }) => name))
   const { out } = await cluster.flotilla('app', 'new', '--note', 'odd', '--json')
   api = new ApiClient(cluster.nodes[0]!.api, JSON.parse(out).key)
 }, 90_000)
