@@ -2,7 +2,7 @@
  * Requests that wait for their answers, by the numbers that this gives them.
  *
  * No `Map`: V8 replaces the table of one again and again while keys come and go, and each old table keeps the next one and its values
- * alive until all garbage is collected. That was a third of the processor time of a load, which shares its cores with the servers.
+ * alive until all garbage is collected. That was about a quarter of the processor time of a load, which shares its cores with the servers.
  */
 export class Unanswered<T> {
   /** From the oldest that waits on. Undefined: answered. */
