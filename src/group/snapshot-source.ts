@@ -26,7 +26,12 @@ const idleTicks = 100
  * people delete, so a disk that hangs on one node would fill those of the others.
  */
 export const maxStallMs = 300_000
-/** Such a follower refuses further streams while it hangs. Until one has arrived, Raft hears of each that fails so much later, ms. */
+/**
+ * For its answer the receiver has `maxStallMs`, and so much more for each MiB that it must put in place, ms. The log keeps all
+ * entries behind the snapshot so long. A follower that answers later may need another one.
+ */
+const installMsPerMiB = 1_000
+/** A follower refuses further streams while it hangs. Until one has arrived, Raft hears of each that fails so much later, ms. */
 export const afterStallMs = 10_000
 
 /**
@@ -63,6 +68,7 @@ export class SnapshotSource {
   readonly #meters: {
     readonly sent: Counter
     readonly failed: Counter
+    readonly stalled: Counter
     readonly wanted: Counter
     readonly bytes: Counter
     readonly held: Gauge
@@ -99,6 +105,10 @@ export class SnapshotSource {
         'Snapshots that a follower has installed',
       ),
       failed: metrics.counter('group_snapshots_failed_total', 'Snapshots that did not arrive'),
+      stalled: metrics.counter(
+        'group_snapshots_stalled_total',
+        'Snapshots that were broken off because their follower hung',
+      ),
       wanted: metrics.counter('group_snapshots_wanted_total', 'Snapshots asked for by a core'),
       bytes: metrics.counter('group_snapshot_sent_bytes_total', 'Bytes of rows sent in snapshots'),
       held: metrics.gauge(
@@ -211,6 +221,7 @@ export class SnapshotSource {
   async #stream(group: Group, offer: Offer, m: Message, moved: () => void): Promise<StreamEnd> {
     let sink: BulkSink | undefined
     let end: StreamEnd = 'broken'
+    let bytes = 0
     try {
       try {
         const opened = (this.#bulk as BulkPort).openBulk(m.to, encodeRaft(group.id, m))
@@ -218,17 +229,19 @@ export class SnapshotSource {
         await offer.view.iterate(groupRange(group.id), chunkBytes, async (pairs) => {
           const chunk = encodeChunk(pairs)
           await this.#pass(chunk.length)
-          if (group.isOpen) await this.#write(m.to, opened, chunk)
+          if (group.isOpen) await this.#within(maxStallMs, m.to, opened.write(chunk))
+          bytes += chunk.length
           moved()
           return group.isOpen
         })
       } finally {
-        // Not only when the follower answers: it may wait for hours for the space to put the rows in place.
+        // Not only when the follower answers: it may have to wait for the space to put the rows in place.
         this.#release(group, offer)
       }
       if (group.isOpen) {
         end = 'unanswered'
-        await sink.end()
+        const installMs = Math.floor(bytes / 2 ** 20) * installMsPerMiB
+        await this.#within(maxStallMs + installMs, m.to, sink.end())
         this.#stalled.delete(m.to)
         return 'installed'
       }
@@ -241,13 +254,14 @@ export class SnapshotSource {
     return end
   }
 
-  #write(to: RaftId, sink: BulkSink, chunk: Uint8Array): Promise<void> {
+  #within(ms: number, to: RaftId, answer: Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
-      const cancel = this.#timers.after(maxStallMs, () => {
+      const cancel = this.#timers.after(ms, () => {
         this.#stalled.add(to)
-        reject(new Error(`the follower has taken nothing for ${maxStallMs} ms: check its disk`))
+        this.#meters.stalled.add()
+        reject(new Error(`the follower has not gone on for ${ms} ms: check its disk`))
       })
-      sink.write(chunk).finally(cancel).then(resolve, reject)
+      answer.finally(cancel).then(resolve, reject)
     })
   }
 

@@ -65,7 +65,25 @@ test('a leader keeps no view of its store while the follower puts the rows in pl
   expect(views.size).toBe(0)
 })
 
-test('nor for ever while a follower takes nothing; that one is refilled when it goes on', async () => {
+test('a follower that hangs while it puts the rows in place does not keep the log of its leader for ever', async () => {
+  await start()
+  const id = await untilExchange()
+  const leader = cluster.group((await cluster.elected()).id)
+  const heldAfter = async (seconds: number): Promise<number> => {
+    for (let n = 0; n < seconds; n++) {
+      expect(leader.propose(Buffer.from(`second ${n}`), leader.term).error).toBeUndefined()
+      await cluster.time.advance(1_000)
+    }
+    return leader.log.lastIndex() - leader.log.firstIndex()
+  }
+  expect(await heldAfter(maxStallMs / 1_000 - 1)).toBeGreaterThan(290)
+  expect(await heldAfter(120)).toBeLessThan(30)
+  await cluster.boot(id, cluster.kill(id))
+  await cluster.time.advance(2 * afterStallMs)
+  await catchUp(cluster, id)
+})
+
+test('no view is kept for ever while a follower takes nothing; that one is refilled when it goes on', async () => {
   await start()
   const { id, left } = await leaveBehind(cluster)
   const views = openViews()
