@@ -9,7 +9,9 @@ import { grpTopic } from '../../src/ids/topic-name.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { groupRange, keyAfter, KeyWriter } from '../../src/store/keys.ts'
+import { readRange } from '../../src/store/level-snapshot.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
+import { PlainLevel, viewsOnly } from '../../src/store/plain-level.ts'
 import type { KeyRange, StoreSnapshot } from '../../src/store/store.ts'
 
 const group = groupRange(1)
@@ -33,6 +35,22 @@ test('a view that is closed while somebody reads it is no damage of the store', 
   expect(await store.range(group)).toHaveLength(100)
   await store.close()
   expect(await readdir(dir)).not.toContain('DAMAGED')
+})
+
+test('a read of a range leaves its blocks in the cache of LevelDB', async () => {
+  const dir = await mkdtemp(join(tmpdir(), 'flotilla-cache-'))
+  onTestFinished(() => rm(dir, { recursive: true }))
+  const db = new PlainLevel(dir, viewsOnly)
+  await db.open()
+  for (let n = 0; n < 100; n++) await db.put(Uint8Array.of(0, 1, 255, n), Buffer.alloc(10_000))
+  await db.close()
+  await db.open() // now they are in a table
+  const { getProperty } = db as unknown as { getProperty: (name: string) => string }
+  const memory = (): number => Number(getProperty.call(db, 'leveldb.approximate-memory-usage'))
+  const before = memory()
+  expect(await readRange(db, group)).toHaveLength(100)
+  expect(memory() - before).toBeGreaterThan(1_000_000)
+  await db.close()
 })
 
 /** The numbers of the rows in a range, read as a backup does: it ends after so many, and begins anew behind the last. */
