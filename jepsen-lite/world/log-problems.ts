@@ -10,6 +10,8 @@ const patterns: readonly (readonly [string, RegExp])[] = [
   ['broken invariant', /invariant [A-Z]+-\d+ is broken/],
   // No run may have this line: only accept-loss on one of several nodes loses such messages.
   ['lost messages', /messages from another partition were lost/],
+  // The node heals. But unless its files were damaged, it had applied entries before they were synced.
+  ['lost writes', /the log is older than the store/],
   ['fatal', /"fatal":true|"level":(60|"fatal")/],
 ]
 

@@ -8,6 +8,8 @@ import type { StateMachine } from './state-machine.ts'
 /** What is on disk does not allow to open the group. */
 export class GroupDamaged extends Error {
   override readonly name = 'GroupDamaged'
+  /** The message without its cure. */
+  readonly found: string
 
   constructor(id: GroupId, what: string) {
     super(
@@ -15,6 +17,7 @@ export class GroupDamaged extends Error {
         'Check the disk, remove this node from the cluster and let a new one join with an empty data folder (docs/operating/dead-machine.md). ' +
         'If it is the only node, put back a copy of both',
     )
+    this.found = `group ${id}: ${what}`
   }
 }
 

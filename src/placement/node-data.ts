@@ -6,6 +6,7 @@ import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { readSaved } from '../meta/saved.ts'
+import { noMetrics } from '../ports.ts'
 import type { Clock, Logger, Timers } from '../ports.ts'
 import {
   asideFolder,
@@ -21,8 +22,13 @@ import {
 } from '../store/damage.ts'
 import { storeFolder } from '../store/folders.ts'
 import { closeAll } from '../store/close-all.ts'
+import type { Disk } from '../store/disk.ts'
+import { unwatchedSpace } from '../store/free-space.ts'
+import type { FreeSpace } from '../store/free-space.ts'
 import { keepTables } from '../store/kept-tables.ts'
 import type { Log } from '../store/log.ts'
+import { NodeDisk } from '../store/node-disk.ts'
+import { PatientDisk } from '../store/patient-disk.ts'
 import type { Store } from '../store/store.ts'
 import { damagedTable } from '../store/table-file.ts'
 import { appliedOf, isOnlyMember, prepareGroups } from './lost-tail.ts'
@@ -34,6 +40,8 @@ export interface NodeDataDeps {
   openStore(onFatal: (error: Error) => void): Promise<Store>
   /** The disk has failed a node that runs. The process must end. */
   fatal(error: unknown): void
+  /** Where writes wait while the disk is full. Missing: a full disk is an error like any other. */
+  readonly space?: FreeSpace
   readonly clock: Clock
   readonly timers: Timers
   readonly logger: Logger
@@ -52,9 +60,26 @@ const settledMs = 10_000
  * everything: then it is replayed. Otherwise the log is set aside as well, and the node is in the same place as one that has lost the
  * end of its log, which is all of it here: it neither votes nor leads until the others have refilled it (docs/internals/group.md).
  *
- * A cluster of one node has nobody who could do that: it gets the error.
+ * Sound rows that are ahead of the log show such a loss, too.
+ *
+ * A cluster of one node has nobody who could refill it: it gets the error.
  */
 export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
+  try {
+    return await openSound(config, deps, null)
+  } catch (error) {
+    if (!(error instanceof GroupDamaged)) throw error
+    await forgetStart(storeFolder(config.self.data)) // all tables were just verified
+    return openSound(config, deps, error)
+  }
+}
+
+/** `misfit`: an earlier try has found rows ahead of the log, and no damage in their files. */
+async function openSound(
+  config: NodeConfig,
+  deps: NodeDataDeps,
+  misfit: GroupDamaged | null,
+): Promise<NodeData> {
   const { data } = config.self
   const isAlone = isOnlyMember(config, deps.self, null)
   const store = storeFolder(data)
@@ -68,7 +93,7 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
           'a merged table cannot be verified: check the disk',
         )
       })
-      if (isAlone) return await openBoth(config, deps, isAlone)
+      if (isAlone) return await openBoth(config, deps, isAlone, misfit)
       if (wasStartCutShort(store))
         deps.logger.info({}, 'the last start was cut short: all tables are verified first')
       await refuseDamaged(store)
@@ -79,7 +104,7 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
         )
       })
       await noteStart(store)
-      const opened = await openBoth(config, deps, isAlone)
+      const opened = await openBoth(config, deps, isAlone, misfit)
       deps.timers.after(settledMs, () => {
         forgetStart(store).catch((error: unknown) => {
           deps.logger.warn({ error: String(error) }, 'the next start will read all tables')
@@ -110,7 +135,10 @@ async function openBoth(
   config: NodeConfig,
   deps: NodeDataDeps,
   isAlone: boolean,
+  misfit: GroupDamaged | null,
 ): Promise<NodeData> {
+  const folder = new NodeDisk(storeFolder(config.self.data), noMetrics)
+  const besideRows = new PatientDisk(folder, deps.space ?? unwatchedSpace)
   let isOpen = false
   let failure: Error | null = null
   // Until all is open the error is in the rejection, and may be healed.
@@ -125,9 +153,11 @@ async function openBoth(
       // At once: kept tables hold their space until the scrub has seen them, and the steps below may need it.
       store.scrub?.(deps.timers, deps.logger, () => !isAlone || hasGrown(config, deps.self, log))
       const opened = { log, store, self: deps.self, logger: deps.logger }
+      await noteOlderLog(log, besideRows, misfit, deps.logger)
       await refuseRowsWithoutLog(config, opened).catch(refuseNonsense)
       await prepareGroups(config, opened).catch(refuseNonsense)
       await refuseMisfits(log, store)
+      await log.copyCeiling?.(besideRows)
       if (failure !== null) throw failure
       isOpen = true
       return { log, store }
@@ -143,6 +173,25 @@ async function openBoth(
       await log.close()
     }
   }
+}
+
+/**
+ * A log that is older than the store has lost its last writes without a trace, or was put back. Then its own ceiling may be
+ * too low for a fence, so only a node with a copy of the ceiling beside its rows can be refilled.
+ */
+async function noteOlderLog(
+  log: Log,
+  besideRows: Disk,
+  misfit: GroupDamaged | null,
+  logger: Logger,
+): Promise<void> {
+  const ceiling = (await log.copiedCeiling?.(besideRows)) ?? null
+  if (ceiling === null || (misfit === null && ceiling <= log.stats().ceiling)) return
+  logger.error(
+    { found: misfit?.found ?? `the store knows of terms up to ${ceiling}`, cure: 'check the disk' },
+    'the log is older than the store: the disk has lost what it had synced, or the log was put back',
+  )
+  await log.noteLoss(ceiling)
 }
 
 /** True if others could refill a node that has started alone. */

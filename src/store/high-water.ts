@@ -41,6 +41,8 @@ export function ceilingFor(term: Term): Term {
 
 /** The same twice, so that the loss of one file loses nothing. */
 const names = ['high-water', 'high-water-copy'] as const
+/** One more copy, in the folder of the store. It is written only when the ceiling rises, so nothing else in it counts. */
+const ceilingName = 'CEILING'
 const slotBytes = 512
 const usedBytes = 56
 const magic = Buffer.from('FLHW', 'latin1')
@@ -59,6 +61,8 @@ export class HighWater {
   #writing = Promise.resolve()
   /** The mark of a write that waits. */
   #wanted: Mark | null = null
+  /** The file that `copyCeiling` has made, and the ceiling that it has on disk. */
+  #copy: { readonly file: DiskFile; ceiling: Term } | null = null
 
   private constructor(files: readonly DiskFile[], { incarnation, mark, counter }: Slot) {
     this.#files = files
@@ -114,9 +118,48 @@ export class HighWater {
     return this.save({ lost: true, ceiling, fence: Math.max(this.mark.fence, ceiling) })
   }
 
+  /**
+   * Wait for this before anything of `term` is written: if such a record were lost, nobody could tell later (STORE-8).
+   * Null: no need to wait. One call at a time.
+   */
+  admit(term: Term): Promise<void> | null {
+    if (term <= (this.#copy ?? this.mark).ceiling) return null
+    // The copy comes last. So a mark whose ceiling is below that of the copy is an old one.
+    const ceiling = Math.max(this.mark.ceiling, ceilingFor(term))
+    return this.save({ ceiling }).then(() => this.#writeCopy())
+  }
+
+  /** See `Log.copiedCeiling`. */
+  async copiedCeiling(disk: Disk): Promise<Term | null> {
+    if (!(await disk.list()).includes(ceilingName)) return null
+    const slot = readSlot(await disk.read(ceilingName), 0)
+    return slot?.incarnation.equals(this.incarnation) === true ? slot.mark.ceiling : null
+  }
+
+  /** See `Log.copyCeiling`. */
+  async copyCeiling(disk: Disk): Promise<void> {
+    const isThere = (await this.copiedCeiling(disk)) !== null
+    const opening = isThere ? disk.open(ceilingName) : make(disk, ceilingName, this.#copySlot())
+    this.#copy = { file: await opening, ceiling: 0 }
+    await this.#writeCopy()
+  }
+
   async close(): Promise<void> {
     await Promise.allSettled([this.#writing]) // whoever saved has got the error
     for (const file of this.#files) await file.close()
+    await this.#copy?.file.close()
+  }
+
+  /** Always the first slot: after damage, an older one must not pass for the newest. */
+  #copySlot(): Slot {
+    return { mark: this.#mark, counter: 0, incarnation: this.incarnation }
+  }
+
+  async #writeCopy(): Promise<void> {
+    if (this.#copy === null) return
+    const slot = this.#copySlot()
+    await writeSlot(this.#copy.file, slot)
+    this.#copy.ceiling = slot.mark.ceiling
   }
 
   async #write(): Promise<void> {

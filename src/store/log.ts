@@ -1,5 +1,6 @@
 import type { GroupId } from '../ids/group-id.ts'
 import type { ConfState, Entry, HardState, Index, SnapshotMeta, Term } from '../raft/entry.ts'
+import type { Disk } from './disk.ts'
 import type { GroupLog } from './group-log.ts'
 
 /** The members of a group from `index` on. A change takes effect when it is applied. */
@@ -61,6 +62,13 @@ export interface Log {
    * of `term` at least. On disk when it resolves.
    */
   noteLoss(term: Term): Promise<void>
+  /**
+   * From now on `disk`, the folder of the store, has a copy of the ceiling, before any term up to it is stored. Call it before
+   * the first append of a new term, and only if the log is no older than that store. A log without files has no such method.
+   */
+  copyCeiling?(disk: Disk): Promise<void>
+  /** The ceiling in such a copy. It is right also if the log was put back. Null: `disk` has no whole copy of this log's. */
+  copiedCeiling?(disk: Disk): Promise<Term | null>
   /** The log of a group. An empty one is made if the group is new. */
   group(id: GroupId): GroupLog
   /** The groups that have a log to start from. */

@@ -7,7 +7,7 @@ import { closeAll, type Closable } from './close-all.ts'
 import { synced } from './disk.ts'
 import { unwatchedSpace } from './free-space.ts'
 import type { GroupLog } from './group-log.ts'
-import { ceilingFor, openHighWater, type HighWater } from './high-water.ts'
+import { openHighWater, type HighWater } from './high-water.ts'
 import type { CutGroups, Log, LogStats, Step } from './log.ts'
 import { LogBroken } from './log.ts'
 import type { SegmentedLogOptions } from './log-options.ts'
@@ -37,7 +37,7 @@ const manySegments = 4
 const keptSegments = 3
 /** Segments that are looked through for one cut. */
 const maxCutSegments = 8
-/** The mark is written after this many bytes of log, with each new segment, and at the end. */
+/** The mark is written after this many bytes of log, with each new segment, after entries were replaced, and at the end. */
 const markEveryBytes = 8 * mebibyte
 
 /** The log on disk: segments that only grow at the end, and one writer for all groups. */
@@ -147,7 +147,7 @@ export class SegmentedLog implements Log {
       sequence: found.nextSequence,
       onFatal: this.#fatal,
       rolled: () => this.#rolled(),
-      admit: (term) => this.#admit(term),
+      admit: (term) => this.#highWater.admit(term),
       metrics,
     })
     this.#reclaim = new Reclaim({
@@ -173,6 +173,14 @@ export class SegmentedLog implements Log {
 
   noteLoss(term: Term): Promise<void> {
     return this.#highWater.saveLoss(term)
+  }
+
+  copiedCeiling(disk: Disk): Promise<Term | null> {
+    return this.#highWater.copiedCeiling(disk)
+  }
+
+  copyCeiling(disk: Disk): Promise<void> {
+    return this.#highWater.copyCeiling(disk)
   }
 
   refilled(): Promise<void> {
@@ -209,6 +217,8 @@ export class SegmentedLog implements Log {
       if (snapshot !== null) positions.clear()
       if (first !== undefined && last !== undefined) positions.add(first.index, last.index, at)
       if (replaces || this.#reclaim.isCrowded) this.#reclaim.consider()
+      // Without this record the log would not be shorter, only wrong: no row and no leader could show the loss.
+      if (replaces) this.#markInBackground()
     }
     this.#writer.enqueue({ record, sync, settled: moves ? settled : null, done })
     if (this.#memoryBytes > this.#bound.maxBytes) this.#forget()
@@ -359,15 +369,6 @@ export class SegmentedLog implements Log {
   #mark(): Promise<void> {
     this.#markedAt = this.#chain.offset
     return this.#highWater.save({ segment: this.#chain.current.number, offset: this.#markedAt })
-  }
-
-  /**
-   * A term above the mark's ceiling must not be promised yet. If the record were lost, nobody could
-   * tell later (STORE-8).
-   */
-  #admit(term: Term): Promise<void> | null {
-    if (term <= this.#highWater.mark.ceiling) return null
-    return this.#highWater.save({ ceiling: ceilingFor(term) })
   }
 }
 

@@ -57,6 +57,7 @@ const versions = [
   '0.3.39',
   '0.3.40',
   '0.3.41',
+  '0.3.42',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */

@@ -118,6 +118,19 @@ describe('a founder of three', () => {
   test.each(damages)('%s', { timeout: 120_000 }, async (what, damage) => {
     await talk.survives(2, what, damage)
   })
+
+  test('a log that is older than the store', { timeout: 120_000 }, async () => {
+    const { data, logFile } = cluster.nodes[2]!
+    const [log, old] = [join(data, 'log'), join(cluster.dir, 'old-log')]
+    cluster.signal(2, 'SIGSTOP')
+    cpSync(log, old, { recursive: true })
+    cluster.signal(2, 'SIGCONT')
+    await talk.survives(2, 'old log', () => {
+      rmSync(log, { recursive: true })
+      cpSync(old, log, { recursive: true })
+    })
+    expect(readFileSync(logFile, 'utf8')).toContain('the log is older than the store')
+  })
 })
 
 test('a node that founded the cluster alone is refilled by those that joined', async () => {

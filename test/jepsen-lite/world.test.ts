@@ -154,6 +154,7 @@ test.for([
   ['BrokenInvariant: invariant RAFT-3 is broken: {}', ['broken invariant']],
   ['{"level":60,"msg":"log is corrupt"}', ['fatal']],
   ['{"level":"error","msg":"messages from another partition were lost: …"}', ['lost messages']],
+  ['{"level":"error","msg":"the log is older than the store: …"}', ['lost writes']],
 ] as const)('log line %s', ([line, patterns]) => {
   const path = join(folder, 'node.log')
   writeFileSync(path, `{"level":30}\n${line}\n`)

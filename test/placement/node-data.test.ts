@@ -15,7 +15,6 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
 import type { NodeConfig } from '../../src/config/config.ts'
-import { GroupDamaged } from '../../src/group/opening.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { appliedKey } from '../../src/partition/rows.ts'
@@ -250,12 +249,6 @@ test('a merged table that the disk fails to read is told of, and lets the node s
   const logger = { ...silentLogger, warn: (facts: object) => void warnings.push(facts) }
   await closeNodeData(await open(3, { logger }))
   expect([asides(), warnings]).toEqual([[], [{ error: 'Error: EIO' }]])
-})
-
-test('a log that is older than the rows is refused: nobody knows what was promised since', async () => {
-  await write(7)
-  await expect(open()).rejects.toThrow(GroupDamaged)
-  expect(asides()).toEqual([])
 })
 
 test.each([
