@@ -223,6 +223,11 @@ function isClaim(error: unknown): boolean {
  * GroupDamaged if they are ahead of the log.
  */
 async function refuseMisfits(log: Log, store: Store): Promise<void> {
+  // The entry with which a group begins is applied before it is on disk.
+  const metaApplied = await appliedOf(metaGroup, store)
+  if (log.group(metaGroup).isNew && metaApplied > 1) {
+    throw new GroupDamaged(metaGroup, `the store is at ${metaApplied}, the log has nothing`)
+  }
   for (const id of log.groups()) {
     const here = log.group(id)
     const { index } = here.marker

@@ -1,4 +1,12 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -6,12 +14,15 @@ import { diskWords, lostEntryWords } from '../../jepsen-lite/nemesis/disk-nemese
 import type { NodeConfig } from '../../src/config/config.ts'
 import { TailLost } from '../../src/group/lost-tail.ts'
 import { GroupDamaged } from '../../src/group/opening.ts'
+import { writeSaved } from '../../src/meta/saved.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { acceptNodeLoss } from '../../src/placement/lost-tail.ts'
 import { closeNodeData, openNodeData, type NodeData } from '../../src/placement/node-data.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { HighWater } from '../../src/store/high-water.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
+import { NodeDisk } from '../../src/store/node-disk.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { run, state, store as append } from '../conformance/log.ts'
 
@@ -58,9 +69,12 @@ async function putBack(term: number, applied: number, voters = [1, 2, 3]): Promi
   await append(later.log, partition, { hardState: state(term, 2, 4), entries: run(2, 4, term) })
   await PartitionRows.writeApplied(partition, later.store, applied)
   await closeNodeData(later)
+  takeOld()
+}
+
+function takeOld(): void {
   rmSync(join(dir, 'log'), { recursive: true })
-  cpSync(join(dir, 'old'), join(dir, 'log'), { recursive: true })
-  rmSync(join(dir, 'old'), { recursive: true })
+  renameSync(join(dir, 'old'), join(dir, 'log'))
 }
 
 test.each([
@@ -83,6 +97,26 @@ test.each([
     expect(readdirSync(dir).sort()).toEqual(['data', 'log'])
   },
 )
+
+test.each([
+  [1, false],
+  [2, true],
+])('a log without any group, and rows of meta at %i: lost is %s', async (applied, isLost) => {
+  await closeNodeData(await open())
+  cpSync(join(dir, 'log'), join(dir, 'old'), { recursive: true })
+  const later = await open()
+  await append(later.log, 0, { hardState: state(1, 0, 0) })
+  await writeSaved(later.store, { state: null, applied })
+  await closeNodeData(later)
+  // The ceiling was on disk before the write that is lost.
+  const mark = await HighWater.open(new NodeDisk(join(dir, 'old'), noMetrics))
+  await mark?.admit(1)
+  await mark?.close()
+  takeOld()
+  const data = await open()
+  expect(data.log.lostTail).toBe(isLost)
+  await closeNodeData(data)
+})
 
 const copy = (): string => join(dir, 'data', 'CEILING')
 
