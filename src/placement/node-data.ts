@@ -20,11 +20,11 @@ import {
   wasStartCutShort,
   StoreDamaged,
 } from '../store/damage.ts'
-import { storeFolder } from '../store/folders.ts'
+import { logFolder, storeFolder } from '../store/folders.ts'
 import { closeAll } from '../store/close-all.ts'
-import type { Disk } from '../store/disk.ts'
 import { unwatchedSpace } from '../store/free-space.ts'
 import type { FreeSpace } from '../store/free-space.ts'
+import { copiedMark } from '../store/high-water.ts'
 import { keepTables } from '../store/kept-tables.ts'
 import type { Log } from '../store/log.ts'
 import { NodeDisk } from '../store/node-disk.ts'
@@ -52,6 +52,18 @@ export interface NodeData {
   readonly store: Store
 }
 
+/** Only a person does that, who may still have the right log. A refill would set the rows back, and make that log useless. */
+export class LogPutBack extends Error {
+  override readonly name = 'LogPutBack'
+
+  constructor(data: string) {
+    super(
+      `${logFolder(data)} is an old copy: the store beside it has known a later one. Nothing was changed. Put the right log back; ` +
+        'or replace this node (docs/operating/dead-machine.md). If no other node has its data: docs/operating/lost-majority.md',
+    )
+  }
+}
+
 /** A node that has run for so long can read its store, ms. */
 const settledMs = 10_000
 
@@ -60,26 +72,35 @@ const settledMs = 10_000
  * everything: then it is replayed. Otherwise the log is set aside as well, and the node is in the same place as one that has lost the
  * end of its log, which is all of it here: it neither votes nor leads until the others have refilled it (docs/internals/group.md).
  *
- * Sound rows that are ahead of the log show such a loss, too.
+ * Sound rows that are ahead of the log show such a loss, too, if that log is known not to be an old copy.
  *
  * A cluster of one node has nobody who could refill it: it gets the error.
  */
 export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
+  const { data } = config.self
+  const copy = copiedMark(logFolder(data), storeFolder(data))
+  if (copy?.isPutBack === true) throw new LogPutBack(data)
   try {
-    return await openSound(config, deps, null)
+    return await openSound(config, deps)
   } catch (error) {
-    if (!(error instanceof GroupDamaged)) throw error
-    await forgetStart(storeFolder(config.self.data)) // all tables were just verified
-    return openSound(config, deps, error)
+    if (!(error instanceof GroupDamaged) || copy === null) throw error
+    deps.logger.error(
+      { found: error.found, cure: 'check the disk' },
+      'the log is older than the store: the disk has lost what it had synced',
+    )
+    const log = await deps.openLog((failure) => deps.fatal(failure))
+    try {
+      await log.noteLoss(copy.mark.ceiling)
+    } finally {
+      await log.close()
+    }
+    await forgetStart(storeFolder(data)) // all tables were just verified
+    return openSound(config, deps)
   }
 }
 
-/** `misfit`: an earlier try has found rows ahead of the log, and no damage in their files. */
-async function openSound(
-  config: NodeConfig,
-  deps: NodeDataDeps,
-  misfit: GroupDamaged | null,
-): Promise<NodeData> {
+/** Sets aside what is damaged. Throws GroupDamaged if sound rows are ahead of a log that knows of no loss. */
+async function openSound(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
   const { data } = config.self
   const isAlone = isOnlyMember(config, deps.self, null)
   const store = storeFolder(data)
@@ -93,7 +114,7 @@ async function openSound(
           'a merged table cannot be verified: check the disk',
         )
       })
-      if (isAlone) return await openBoth(config, deps, isAlone, misfit)
+      if (isAlone) return await openBoth(config, deps, isAlone)
       if (wasStartCutShort(store))
         deps.logger.info({}, 'the last start was cut short: all tables are verified first')
       await refuseDamaged(store)
@@ -104,7 +125,7 @@ async function openSound(
         )
       })
       await noteStart(store)
-      const opened = await openBoth(config, deps, isAlone, misfit)
+      const opened = await openBoth(config, deps, isAlone)
       deps.timers.after(settledMs, () => {
         forgetStart(store).catch((error: unknown) => {
           deps.logger.warn({ error: String(error) }, 'the next start will read all tables')
@@ -135,10 +156,7 @@ async function openBoth(
   config: NodeConfig,
   deps: NodeDataDeps,
   isAlone: boolean,
-  misfit: GroupDamaged | null,
 ): Promise<NodeData> {
-  const folder = new NodeDisk(storeFolder(config.self.data), noMetrics)
-  const besideRows = new PatientDisk(folder, deps.space ?? unwatchedSpace)
   let isOpen = false
   let failure: Error | null = null
   // Until all is open the error is in the rejection, and may be healed.
@@ -153,11 +171,11 @@ async function openBoth(
       // At once: kept tables hold their space until the scrub has seen them, and the steps below may need it.
       store.scrub?.(deps.timers, deps.logger, () => !isAlone || hasGrown(config, deps.self, log))
       const opened = { log, store, self: deps.self, logger: deps.logger }
-      await noteOlderLog(log, besideRows, misfit, deps.logger)
       await refuseRowsWithoutLog(config, opened).catch(refuseNonsense)
       await prepareGroups(config, opened).catch(refuseNonsense)
       await refuseMisfits(log, store)
-      await log.copyCeiling?.(besideRows)
+      const besideRows = new NodeDisk(storeFolder(config.self.data), noMetrics)
+      await log.copyMark?.(new PatientDisk(besideRows, deps.space ?? unwatchedSpace))
       if (failure !== null) throw failure
       isOpen = true
       return { log, store }
@@ -173,25 +191,6 @@ async function openBoth(
       await log.close()
     }
   }
-}
-
-/**
- * A log that is older than the store has lost its last writes without a trace, or was put back. Then its own ceiling may be
- * too low for a fence, so only a node with a copy of the ceiling beside its rows can be refilled.
- */
-async function noteOlderLog(
-  log: Log,
-  besideRows: Disk,
-  misfit: GroupDamaged | null,
-  logger: Logger,
-): Promise<void> {
-  const ceiling = (await log.copiedCeiling?.(besideRows)) ?? null
-  if (ceiling === null || (misfit === null && ceiling <= log.stats().ceiling)) return
-  logger.error(
-    { found: misfit?.found ?? `the store knows of terms up to ${ceiling}`, cure: 'check the disk' },
-    'the log is older than the store: the disk has lost what it had synced, or the log was put back',
-  )
-  await log.noteLoss(ceiling)
 }
 
 /** True if others could refill a node that has started alone. */

@@ -41,8 +41,8 @@ export function ceilingFor(term: Term): Term {
 
 /** The same twice, so that the loss of one file loses nothing. */
 const names = ['high-water', 'high-water-copy'] as const
-/** One more copy, in the folder of the store. It is written only when the ceiling rises, so nothing else in it counts. */
-const ceilingName = 'CEILING'
+/** One more, in the folder of the store. It is written last, so a mark that is behind it was put back. */
+const besideRows = 'HIGH-WATER'
 const slotBytes = 512
 const usedBytes = 56
 const magic = Buffer.from('FLHW', 'latin1')
@@ -54,15 +54,13 @@ const magic = Buffer.from('FLHW', 'latin1')
  */
 export class HighWater {
   readonly incarnation: Incarnation
-  readonly #files: readonly DiskFile[]
+  #files: readonly DiskFile[]
   #mark: Mark
   #counter: number
   /** The last write, which may still wait for the one before it. After an error it stays rejected. */
   #writing = Promise.resolve()
   /** The mark of a write that waits. */
   #wanted: Mark | null = null
-  /** The file that `copyCeiling` has made, and the ceiling that it has on disk. */
-  #copy: { readonly file: DiskFile; ceiling: Term } | null = null
 
   private constructor(files: readonly DiskFile[], { incarnation, mark, counter }: Slot) {
     this.#files = files
@@ -118,48 +116,22 @@ export class HighWater {
     return this.save({ lost: true, ceiling, fence: Math.max(this.mark.fence, ceiling) })
   }
 
-  /**
-   * Wait for this before anything of `term` is written: if such a record were lost, nobody could tell later (STORE-8).
-   * Null: no need to wait. One call at a time.
-   */
-  admit(term: Term): Promise<void> | null {
-    if (term <= (this.#copy ?? this.mark).ceiling) return null
-    // The copy comes last. So a mark whose ceiling is below that of the copy is an old one.
-    const ceiling = Math.max(this.mark.ceiling, ceilingFor(term))
-    return this.save({ ceiling }).then(() => this.#writeCopy())
-  }
-
-  /** See `Log.copiedCeiling`. */
-  async copiedCeiling(disk: Disk): Promise<Term | null> {
-    if (!(await disk.list()).includes(ceilingName)) return null
-    const slot = readSlot(await disk.read(ceilingName), 0)
-    return slot?.incarnation.equals(this.incarnation) === true ? slot.mark.ceiling : null
-  }
-
-  /** See `Log.copyCeiling`. */
-  async copyCeiling(disk: Disk): Promise<void> {
-    const isThere = (await this.copiedCeiling(disk)) !== null
-    const opening = isThere ? disk.open(ceilingName) : make(disk, ceilingName, this.#copySlot())
-    this.#copy = { file: await opening, ceiling: 0 }
-    await this.#writeCopy()
+  /** See `Log.copyMark`. */
+  async copyTo(disk: Disk): Promise<void> {
+    const isThere = (await disk.list()).includes(besideRows)
+    const found = isThere ? newestSlot(await disk.read(besideRows)) : null
+    const { incarnation } = this
+    // The counter of now may be on its way still, and the copy must never be ahead.
+    const file = found?.incarnation.equals(incarnation)
+      ? await disk.open(besideRows)
+      : await make(disk, besideRows, { mark: this.#mark, counter: 0, incarnation })
+    this.#files = [...this.#files, file]
+    await this.save({})
   }
 
   async close(): Promise<void> {
     await Promise.allSettled([this.#writing]) // whoever saved has got the error
     for (const file of this.#files) await file.close()
-    await this.#copy?.file.close()
-  }
-
-  /** Always the first slot: after damage, an older one must not pass for the newest. */
-  #copySlot(): Slot {
-    return { mark: this.#mark, counter: 0, incarnation: this.incarnation }
-  }
-
-  async #writeCopy(): Promise<void> {
-    if (this.#copy === null) return
-    const slot = this.#copySlot()
-    await writeSlot(this.#copy.file, slot)
-    this.#copy.ceiling = slot.mark.ceiling
   }
 
   async #write(): Promise<void> {
@@ -192,10 +164,24 @@ export async function openHighWater(disk: Disk, hasBegun: boolean): Promise<High
 
 /** The mark of the log in `dir`, which is neither opened nor made. Null: there is no whole one. Throws if it may not look. */
 export function markIn(dir: string): Mark | null {
-  const paths = names
+  return slotIn(dir, names)?.mark ?? null
+}
+
+/**
+ * What the folder `store` knows of the log in the folder `log` (`Log.copyMark`). `isPutBack`: that log has had a later mark.
+ * Ask before the log is opened, which writes marks. Null: nothing, or nothing whole. Throws if it may not look.
+ */
+export function copiedMark(log: string, store: string): { mark: Mark; isPutBack: boolean } | null {
+  const [own, copy] = [slotIn(log, names), slotIn(store, [besideRows])]
+  if (own === null || copy === null || !copy.incarnation.equals(own.incarnation)) return null
+  return { mark: copy.mark, isPutBack: own.counter < copy.counter }
+}
+
+function slotIn(dir: string, files: readonly string[]): Slot | null {
+  const paths = files
     .map((name) => join(dir, name))
     .filter((path) => statSync(path, { throwIfNoEntry: false }) !== undefined)
-  return paths.map((path) => newestSlot(readFileSync(path))).reduce(newer, null)?.mark ?? null
+  return paths.map((path) => newestSlot(readFileSync(path))).reduce(newer, null)
 }
 
 function isBehind(mark: Mark, other: Mark): boolean {

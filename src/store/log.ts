@@ -63,12 +63,10 @@ export interface Log {
    */
   noteLoss(term: Term): Promise<void>
   /**
-   * From now on `disk`, the folder of the store, has a copy of the ceiling, before any term up to it is stored. Call it before
-   * the first append of a new term, and only if the log is no older than that store. A log without files has no such method.
+   * From now on each high-water mark is also written to `disk`, the folder of the store, where `copiedMark` finds it. Call it
+   * once, and only if the log is no older than that store. A log without files has no such method.
    */
-  copyCeiling?(disk: Disk): Promise<void>
-  /** The ceiling in such a copy. It is right also if the log was put back. Null: `disk` has no whole copy of this log's. */
-  copiedCeiling?(disk: Disk): Promise<Term | null>
+  copyMark?(disk: Disk): Promise<void>
   /** The log of a group. An empty one is made if the group is new. */
   group(id: GroupId): GroupLog
   /** The groups that have a log to start from. */

@@ -7,7 +7,7 @@ import { closeAll, type Closable } from './close-all.ts'
 import { synced } from './disk.ts'
 import { unwatchedSpace } from './free-space.ts'
 import type { GroupLog } from './group-log.ts'
-import { openHighWater, type HighWater } from './high-water.ts'
+import { ceilingFor, openHighWater, type HighWater } from './high-water.ts'
 import type { CutGroups, Log, LogStats, Step } from './log.ts'
 import { LogBroken } from './log.ts'
 import type { SegmentedLogOptions } from './log-options.ts'
@@ -147,7 +147,7 @@ export class SegmentedLog implements Log {
       sequence: found.nextSequence,
       onFatal: this.#fatal,
       rolled: () => this.#rolled(),
-      admit: (term) => this.#highWater.admit(term),
+      admit: (term) => this.#admit(term),
       metrics,
     })
     this.#reclaim = new Reclaim({
@@ -175,12 +175,8 @@ export class SegmentedLog implements Log {
     return this.#highWater.saveLoss(term)
   }
 
-  copiedCeiling(disk: Disk): Promise<Term | null> {
-    return this.#highWater.copiedCeiling(disk)
-  }
-
-  copyCeiling(disk: Disk): Promise<void> {
-    return this.#highWater.copyCeiling(disk)
+  copyMark(disk: Disk): Promise<void> {
+    return this.#highWater.copyTo(disk)
   }
 
   refilled(): Promise<void> {
@@ -369,6 +365,15 @@ export class SegmentedLog implements Log {
   #mark(): Promise<void> {
     this.#markedAt = this.#chain.offset
     return this.#highWater.save({ segment: this.#chain.current.number, offset: this.#markedAt })
+  }
+
+  /**
+   * A term above the mark's ceiling must not be promised yet. If the record were lost, nobody could
+   * tell later (STORE-8).
+   */
+  #admit(term: Term): Promise<void> | null {
+    if (term <= this.#highWater.mark.ceiling) return null
+    return this.#highWater.save({ ceiling: ceilingFor(term) })
   }
 }
 

@@ -121,13 +121,15 @@ describe('a founder of three', () => {
 
   test('a log that is older than the store', { timeout: 120_000 }, async () => {
     const { data, logFile } = cluster.nodes[2]!
-    const [log, old] = [join(data, 'log'), join(cluster.dir, 'old-log')]
+    const old = join(cluster.dir, 'old')
     cluster.signal(2, 'SIGSTOP')
-    cpSync(log, old, { recursive: true })
+    cpSync(data, old, { recursive: true })
     cluster.signal(2, 'SIGCONT')
-    await talk.survives(2, 'old log', () => {
-      rmSync(log, { recursive: true })
-      cpSync(old, log, { recursive: true })
+    // As if no write to the log and its marks had arrived since.
+    await talk.survives(2, 'lost writes', () => {
+      rmSync(join(data, 'log'), { recursive: true })
+      for (const it of ['log', 'data/HIGH-WATER'])
+        cpSync(join(old, it), join(data, it), { recursive: true })
     })
     expect(readFileSync(logFile, 'utf8')).toContain('the log is older than the store')
   })

@@ -18,11 +18,15 @@ import { writeSaved } from '../../src/meta/saved.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { acceptNodeLoss } from '../../src/placement/lost-tail.ts'
-import { closeNodeData, openNodeData, type NodeData } from '../../src/placement/node-data.ts'
+import {
+  closeNodeData,
+  LogPutBack,
+  openNodeData,
+  type NodeData,
+} from '../../src/placement/node-data.ts'
+import { openStoppedLog } from '../../src/placement/stopped-node.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
-import { HighWater } from '../../src/store/high-water.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
-import { NodeDisk } from '../../src/store/node-disk.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { run, state, store as append } from '../conformance/log.ts'
 
@@ -55,107 +59,109 @@ function open(nodes = 3): Promise<NodeData> {
   })
 }
 
-/** The log has entry 1. Then it takes entries up to 4 in `term`, the store stands at `applied`, and the log is as before. */
-async function putBack(term: number, applied: number, voters = [1, 2, 3]): Promise<void> {
-  const first = await open(voters.length)
+const copy = (): string => join(dir, 'data', 'HIGH-WATER')
+
+/** Has `work` done, and then leaves the log as it was before, and with `isTraceless` the copy of its mark, too. */
+async function undone(
+  data: NodeData,
+  isTraceless: boolean,
+  work: () => Promise<void>,
+): Promise<void> {
+  await data.log.refilled() // waits for the marks on their way
+  cpSync(join(dir, 'log'), join(dir, 'old'), { recursive: true })
+  const mark = readFileSync(copy())
+  await work()
+  await closeNodeData(data)
+  renameSync(join(dir, 'log'), join(dir, 'right'))
+  renameSync(join(dir, 'old'), join(dir, 'log'))
+  if (isTraceless) writeFileSync(copy(), mark)
+}
+
+/** The log has entry 1. It had entries up to 4 in `term`, and the store stands at `applied`. */
+async function older({ term = 2, applied = 4, isTraceless = true, voters = [1, 2, 3] } = {}) {
+  const data = await open(voters.length)
   const conf = { voters, outgoing: [], learners: [], learnersNext: [], autoLeave: false }
   const begin = { snapshot: { index: 1, term: 1, conf }, hardState: state(1, 0, 1) }
-  for (const id of [0, partition]) await append(first.log, id, begin)
-  await PartitionRows.writeApplied(partition, first.store, 1)
-  await closeNodeData(first)
-  cpSync(join(dir, 'log'), join(dir, 'old'), { recursive: true })
-
-  const later = await open(voters.length)
-  await append(later.log, partition, { hardState: state(term, 2, 4), entries: run(2, 4, term) })
-  await PartitionRows.writeApplied(partition, later.store, applied)
-  await closeNodeData(later)
-  takeOld()
+  for (const id of [0, partition]) await append(data.log, id, begin)
+  await undone(data, isTraceless, async () => {
+    await append(data.log, partition, { hardState: state(term, 2, 4), entries: run(2, 4, term) })
+    await PartitionRows.writeApplied(partition, data.store, applied)
+  })
 }
 
-function takeOld(): void {
-  rmSync(join(dir, 'log'), { recursive: true })
-  renameSync(join(dir, 'old'), join(dir, 'log'))
+/** What a start finds: whether the tail is lost, the fence, and where the rows stand. */
+async function started(nodes = 3): Promise<[boolean, number, number]> {
+  const data = await open(nodes)
+  const applied = await PartitionRows.readApplied(partition, data.store)
+  await closeNodeData(data)
+  return [data.log.lostTail, data.log.fence, applied]
 }
 
-test.each([
-  ['rows are ahead', 2, 4, 16],
-  ['rows are ahead, and terms have risen since', 40, 4, 48],
-  ['only terms have risen', 40, 1, 48],
-])(
-  '%s: the node waits for a refill, above all that it has promised',
-  async (_, term, at, fence) => {
-    await putBack(term, at)
-    for (let start = 0; start < 2; start++) {
-      const data = await open()
-      const applied = await PartitionRows.readApplied(partition, data.store)
-      expect([data.log.lostTail, data.log.fence, applied]).toEqual([true, fence, 1])
-      await closeNodeData(data)
-    }
-    expect(errors).toEqual([expect.stringContaining('the log is older than the store')])
-    // The fault harness excuses these words only right after it has damaged files.
-    expect([lostEntryWords.test(errors[0]!), diskWords.test(errors[0]!)]).toEqual([true, false])
-    expect(readdirSync(dir).sort()).toEqual(['data', 'log'])
+test('after a loss without a trace the node waits for a refill', async () => {
+  await older()
+  for (let start = 0; start < 2; start++) expect(await started()).toEqual([true, 16, 1])
+  expect(errors).toEqual([expect.stringContaining('the log is older than the store')])
+  // The fault harness excuses these words only right after it has damaged files.
+  expect([lostEntryWords.test(errors[0]!), diskWords.test(errors[0]!)]).toEqual([true, false])
+  expect(readdirSync(dir).filter((name) => name.startsWith('damaged'))).toEqual([])
+})
+
+test.each([4, 1])(
+  'a log that was put back beside rows at %i is refused, and the right one can follow',
+  async (applied) => {
+    await older({ applied, isTraceless: false })
+    for (let start = 0; start < 3; start++) await expect(open()).rejects.toThrow(LogPutBack)
+    rmSync(join(dir, 'log'), { recursive: true })
+    renameSync(join(dir, 'right'), join(dir, 'log'))
+    expect(await started()).toEqual([false, 0, applied])
   },
 )
+
+test('if commands have made such a log look new, the fence is still above all that was promised', async () => {
+  await older({ term: 40, isTraceless: false })
+  for (let n = 0; n < 3; n++) await (await openStoppedLog(dir)).close()
+  expect(await started()).toEqual([true, 48, 1])
+})
 
 test.each([
   [1, false],
   [2, true],
 ])('a log without any group, and rows of meta at %i: lost is %s', async (applied, isLost) => {
-  await closeNodeData(await open())
-  cpSync(join(dir, 'log'), join(dir, 'old'), { recursive: true })
-  const later = await open()
-  await append(later.log, 0, { hardState: state(1, 0, 0) })
-  await writeSaved(later.store, { state: null, applied })
-  await closeNodeData(later)
-  // The ceiling was on disk before the write that is lost.
-  const mark = await HighWater.open(new NodeDisk(join(dir, 'old'), noMetrics))
-  await mark?.admit(1)
-  await mark?.close()
-  takeOld()
   const data = await open()
-  expect(data.log.lostTail).toBe(isLost)
-  await closeNodeData(data)
+  await append(data.log, 0, { hardState: state(1, 0, 0) })
+  await undone(data, true, () => writeSaved(data.store, { state: null, applied }))
+  expect((await started())[0]).toBe(isLost)
 })
-
-const copy = (): string => join(dir, 'data', 'CEILING')
 
 test.each([
   ['missing', async () => rmSync(copy())],
   ['cut', async () => writeFileSync(copy(), '')],
-  ['changed', async () => writeFileSync(copy(), readFileSync(copy()).fill(0, 40, 48))],
   [
     "another log's",
     async () => {
       const own = dir
       dir = join(own, 'other')
-      await putBack(2, 4)
-      cpSync(copy(), join(own, 'data', 'CEILING'))
+      await older()
+      cpSync(copy(), join(own, 'data', 'HIGH-WATER'))
       dir = own
     },
   ],
-])('with a copy of the ceiling that is %s, every start is refused', async (_, spoil) => {
-  await putBack(40, 4)
+])('with a copy of the mark that is %s, rows ahead of the log are refused', async (_, spoil) => {
+  await older()
   await spoil()
   for (let start = 0; start < 2; start++) await expect(open()).rejects.toThrow(GroupDamaged)
 })
 
 test('a start whose log fits makes a spoilt copy anew', async () => {
-  await putBack(2, 1)
+  await closeNodeData(await open())
   writeFileSync(copy(), 'spoilt')
-  const first = await open()
-  await PartitionRows.writeApplied(partition, first.store, 4)
-  await closeNodeData(first)
-  const second = await open()
-  expect(second.log.fence).toBe(16)
-  await closeNodeData(second)
+  await older()
+  expect(await started()).toEqual([true, 16, 1])
 })
 
 test('the only node is told of accept-loss, which keeps its rows', async () => {
-  await putBack(2, 4, [1])
+  await older({ voters: [1] })
   await expect(open(1)).rejects.toThrow(TailLost)
   await acceptNodeLoss(configOf(1), 1)
-  const data = await open(1)
-  expect(await PartitionRows.readApplied(partition, data.store)).toBeGreaterThanOrEqual(4)
-  await closeNodeData(data)
+  expect((await started(1))[2]).toBeGreaterThanOrEqual(4)
 })

@@ -16,29 +16,28 @@ const powerLoss = (disk: FaultyDisk): FaultyDisk =>
     () => 0,
   )
 
-test('STORE-8: the copy of the ceiling is on disk before a term above it', async () => {
-  const [disk, beside] = [new FaultyDisk(), new FaultyDisk()]
-  const log = await open(disk)
-  await log.copyCeiling(beside)
-  await store(log, 1, { hardState: state(3, 2, 0) })
-  const { syncs } = beside
-  await store(log, 1, { hardState: state(16, 2, 0) })
-  expect(beside.syncs).toBe(syncs)
-  await log.noteLoss(40) // raises the ceiling of the mark alone
-  await store(log, 1, { hardState: state(33, 2, 0) })
-  expect(await log.copiedCeiling(powerLoss(beside))).toBe(48)
-})
-
-test('STORE-8: a term whose ceiling cannot be copied is not stored', async () => {
+test('STORE-8: a term whose ceiling cannot be copied beside the rows is not stored', async () => {
   const [disk, beside] = [new FaultyDisk(), new FaultyDisk()]
   const errors: string[] = []
   const log = await open(disk, ({ name }) => void errors.push(name))
-  await log.copyCeiling(beside)
+  await log.copyMark(beside)
   beside.failSyncIn = 1
   void store(log, 1, { hardState: state(3, 2, 0) })
   await until('the log has failed', async () => errors.includes('LogBroken'))
   const again = await open(disk.kill())
   expect(again.group(1).initialState().hardState.term).toBe(0)
+})
+
+test('the copy beside the rows is never ahead of the mark, whichever of their syncs fails', async () => {
+  for (const failing of [1, 2]) {
+    const [disk, beside] = [new FaultyDisk(), new FaultyDisk()]
+    const log = await open(disk)
+    await log.copyMark(beside)
+    const before = Buffer.from(beside.content('HIGH-WATER').live)
+    disk.failSyncIn = failing
+    await expect(log.noteLoss(40)).rejects.toThrow()
+    expect(beside.content('HIGH-WATER').live).toEqual(before)
+  }
 })
 
 test('the loss of a last frame that had replaced entries is noticed, although the log is no shorter', async () => {
