@@ -24,7 +24,8 @@ import { logFolder, storeFolder } from '../store/folders.ts'
 import { closeAll } from '../store/close-all.ts'
 import { unwatchedSpace } from '../store/free-space.ts'
 import type { FreeSpace } from '../store/free-space.ts'
-import { copiedMark } from '../store/high-water.ts'
+import { copiedMark, forgetCopiedMark } from '../store/high-water.ts'
+import type { Mark } from '../store/high-water.ts'
 import { keepTables } from '../store/kept-tables.ts'
 import type { Log } from '../store/log.ts'
 import { NodeDisk } from '../store/node-disk.ts'
@@ -52,18 +53,6 @@ export interface NodeData {
   readonly store: Store
 }
 
-/** Only a person does that, who may still have the right log. A refill would set the rows back, and make that log useless. */
-export class LogPutBack extends Error {
-  override readonly name = 'LogPutBack'
-
-  constructor(data: string) {
-    super(
-      `${logFolder(data)} is an old copy: the store beside it has known a later one. Nothing was changed. Put the right log back; ` +
-        'or replace this node (docs/operating/dead-machine.md). If no other node has its data: docs/operating/lost-majority.md',
-    )
-  }
-}
-
 /** A node that has run for so long can read its store, ms. */
 const settledMs = 10_000
 
@@ -78,8 +67,7 @@ const settledMs = 10_000
  */
 export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
   const { data } = config.self
-  const copy = copiedMark(logFolder(data), storeFolder(data))
-  if (copy?.isPutBack === true) throw new LogPutBack(data)
+  const copy = trustedMark(data, deps.logger)
   try {
     return await openSound(config, deps)
   } catch (error) {
@@ -90,13 +78,28 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
     )
     const log = await deps.openLog((failure) => deps.fatal(failure))
     try {
-      await log.noteLoss(copy.mark.ceiling)
+      await log.noteLoss(copy.ceiling)
     } finally {
       await log.close()
     }
     await forgetStart(storeFolder(data)) // all tables were just verified
     return openSound(config, deps)
   }
+}
+
+/**
+ * Null if the log may be an old copy. Whoever has put that back may still have the right one, and a refill would set the rows
+ * back. The mark of the old log catches up as starts are refused, so the copy beside the rows is removed then.
+ */
+function trustedMark(data: string, logger: Logger): Mark | null {
+  let mark: Mark | null = null
+  try {
+    mark = copiedMark(logFolder(data), storeFolder(data))
+  } catch (error) {
+    logger.warn({ error: String(error) }, 'a high-water mark cannot be read: check the disk')
+  }
+  if (mark === null) forgetCopiedMark(storeFolder(data))
+  return mark
 }
 
 /** Sets aside what is damaged. Throws GroupDamaged if sound rows are ahead of a log that knows of no loss. */

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { readFileSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { assert } from '../assert.ts'
@@ -9,6 +9,7 @@ import type { Term } from '../raft/entry.ts'
 import { LogDamaged } from './log.ts'
 import type { Incarnation } from './segment.ts'
 import { incarnationBytes } from './segment.ts'
+import { syncPath } from './sync-path.ts'
 
 /** What is known about the log even if its end is lost. */
 export interface Mark {
@@ -41,7 +42,7 @@ export function ceilingFor(term: Term): Term {
 
 /** The same twice, so that the loss of one file loses nothing. */
 const names = ['high-water', 'high-water-copy'] as const
-/** One more, in the folder of the store. It is written last, so a mark that is behind it was put back. */
+/** One more, in the folder of the store. It is written last, so the newest mark is never behind it. */
 const besideRows = 'HIGH-WATER'
 const slotBytes = 512
 const usedBytes = 56
@@ -118,13 +119,9 @@ export class HighWater {
 
   /** See `Log.copyMark`. */
   async copyTo(disk: Disk): Promise<void> {
-    const isThere = (await disk.list()).includes(besideRows)
-    const found = isThere ? newestSlot(await disk.read(besideRows)) : null
-    const { incarnation } = this
     // The counter of now may be on its way still, and the copy must never be ahead.
-    const file = found?.incarnation.equals(incarnation)
-      ? await disk.open(besideRows)
-      : await make(disk, besideRows, { mark: this.#mark, counter: 0, incarnation })
+    const first = { mark: this.#mark, counter: 0, incarnation: this.incarnation }
+    const file = await make(disk, besideRows, first)
     this.#files = [...this.#files, file]
     await this.save({})
   }
@@ -168,13 +165,21 @@ export function markIn(dir: string): Mark | null {
 }
 
 /**
- * What the folder `store` knows of the log in the folder `log` (`Log.copyMark`). `isPutBack`: that log has had a later mark.
- * Ask before the log is opened, which writes marks. Null: nothing, or nothing whole. Throws if it may not look.
+ * The copy of the mark in the folder `store` (`Log.copyMark`), if it shows that the log in the folder `log` is no old one.
+ * Otherwise null. Ask before the log is opened, which writes marks. Throws if it may not look.
  */
-export function copiedMark(log: string, store: string): { mark: Mark; isPutBack: boolean } | null {
+export function copiedMark(log: string, store: string): Mark | null {
   const [own, copy] = [slotIn(log, names), slotIn(store, [besideRows])]
   if (own === null || copy === null || !copy.incarnation.equals(own.incarnation)) return null
-  return { mark: copy.mark, isPutBack: own.counter < copy.counter }
+  return own.counter < copy.counter ? null : copy.mark
+}
+
+/** Removes that copy, if there is one. On disk when it returns. */
+export function forgetCopiedMark(store: string): void {
+  const path = join(store, besideRows)
+  if (!existsSync(path)) return
+  rmSync(path)
+  syncPath(store)
 }
 
 function slotIn(dir: string, files: readonly string[]): Slot | null {

@@ -18,17 +18,13 @@ import { writeSaved } from '../../src/meta/saved.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { acceptNodeLoss } from '../../src/placement/lost-tail.ts'
-import {
-  closeNodeData,
-  LogPutBack,
-  openNodeData,
-  type NodeData,
-} from '../../src/placement/node-data.ts'
+import { closeNodeData, openNodeData, type NodeData } from '../../src/placement/node-data.ts'
 import { openStoppedLog } from '../../src/placement/stopped-node.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { run, state, store as append } from '../conformance/log.ts'
+import { makeUnreadable } from '../store/unreadable-file.ts'
 
 /** A log that is older than its store: it has lost its last writes without a trace, or was put back. */
 
@@ -77,15 +73,15 @@ async function undone(
   if (isTraceless) writeFileSync(copy(), mark)
 }
 
-/** The log has entry 1. It had entries up to 4 in `term`, and the store stands at `applied`. */
-async function older({ term = 2, applied = 4, isTraceless = true, voters = [1, 2, 3] } = {}) {
+/** The log has entry 1. It had entries up to 4 in `term`, and the store has their rows. */
+async function older({ term = 2, isTraceless = true, voters = [1, 2, 3] } = {}) {
   const data = await open(voters.length)
   const conf = { voters, outgoing: [], learners: [], learnersNext: [], autoLeave: false }
   const begin = { snapshot: { index: 1, term: 1, conf }, hardState: state(1, 0, 1) }
   for (const id of [0, partition]) await append(data.log, id, begin)
   await undone(data, isTraceless, async () => {
     await append(data.log, partition, { hardState: state(term, 2, 4), entries: run(2, 4, term) })
-    await PartitionRows.writeApplied(partition, data.store, applied)
+    await PartitionRows.writeApplied(partition, data.store, 4)
   })
 }
 
@@ -106,16 +102,13 @@ test('after a loss without a trace the node waits for a refill', async () => {
   expect(readdirSync(dir).filter((name) => name.startsWith('damaged'))).toEqual([])
 })
 
-test.each([4, 1])(
-  'a log that was put back beside rows at %i is refused, and the right one can follow',
-  async (applied) => {
-    await older({ applied, isTraceless: false })
-    for (let start = 0; start < 3; start++) await expect(open()).rejects.toThrow(LogPutBack)
-    rmSync(join(dir, 'log'), { recursive: true })
-    renameSync(join(dir, 'right'), join(dir, 'log'))
-    expect(await started()).toEqual([false, 0, applied])
-  },
-)
+test('a log that was put back is refused again and again, and the right one can follow', async () => {
+  await older({ isTraceless: false })
+  for (let start = 0; start < 4; start++) await expect(open()).rejects.toThrow(GroupDamaged)
+  rmSync(join(dir, 'log'), { recursive: true })
+  renameSync(join(dir, 'right'), join(dir, 'log'))
+  expect(await started()).toEqual([false, 0, 4])
+})
 
 test('if commands have made such a log look new, the fence is still above all that was promised', async () => {
   await older({ term: 40, isTraceless: false })
@@ -152,9 +145,12 @@ test.each([
   for (let start = 0; start < 2; start++) await expect(open()).rejects.toThrow(GroupDamaged)
 })
 
-test('a start whose log fits makes a spoilt copy anew', async () => {
+test.each([
+  ['spoilt', () => writeFileSync(copy(), 'spoilt')],
+  ['unreadable', () => makeUnreadable(copy())],
+])('a start whose log fits replaces a copy that is %s', async (_, spoil) => {
   await closeNodeData(await open())
-  writeFileSync(copy(), 'spoilt')
+  spoil()
   await older()
   expect(await started()).toEqual([true, 16, 1])
 })
