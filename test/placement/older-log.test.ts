@@ -5,6 +5,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -24,7 +25,6 @@ import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { run, state, store as append } from '../conformance/log.ts'
-import { makeUnreadable } from '../store/unreadable-file.ts'
 
 /** A log that is older than its store: it has lost its last writes without a trace, or was put back. */
 
@@ -147,7 +147,7 @@ test.each([
 
 test.each([
   ['spoilt', () => writeFileSync(copy(), 'spoilt')],
-  ['unreadable', () => makeUnreadable(copy())],
+  ['unreadable', () => (rmSync(copy()), symlinkSync('.', copy()))],
 ])('a start whose log fits replaces a copy that is %s', async (_, spoil) => {
   await closeNodeData(await open())
   spoil()
