@@ -6,9 +6,13 @@ import type { Complaint, Fault, Nemesis, NemesisContext } from './nemesis.ts'
 
 /** What a node says that lacks entries which it had acknowledged. Unless its files were damaged, it had not synced them. */
 export const lostEntryWords = /a leader counts on entry|the log is older than the store/
+const troubleWords =
+  /EIO|ENOSPC|i\/o error|no space|disk|fsync|fdatasync|damaged|corrupt|checksum|truncated|LOG-|STORE-|LogBroken|LogDamaged|StoreBroken|MANIFEST|incomplete|segment|not of one node|log is gone/
 /** What a node says when its disk failed it, or when it finds its data damaged. Not `lostEntryWords`. */
-export const diskWords =
-  /^(?!.*(?:a leader counts on entry|the log is older than the store)).*(?:EIO|ENOSPC|i\/o error|no space|disk|fsync|fdatasync|damaged|corrupt|checksum|truncated|LOG-|STORE-|LogBroken|LogDamaged|StoreBroken|MANIFEST|incomplete|segment|not of one node|log is gone)/i
+export const diskWords = new RegExp(
+  `^(?!.*(?:${lostEntryWords.source})).*(?:${troubleWords.source})`,
+  'i',
+)
 /** After a failed call a node has so long to stop, ms. */
 const stopDeadlineMs = 6_000
 /** A damaged node either serves again by then or has said why not, ms. */
