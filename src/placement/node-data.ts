@@ -24,8 +24,7 @@ import { logFolder, storeFolder } from '../store/folders.ts'
 import { closeAll } from '../store/close-all.ts'
 import { unwatchedSpace } from '../store/free-space.ts'
 import type { FreeSpace } from '../store/free-space.ts'
-import { copiedMark, forgetCopiedMark } from '../store/high-water.ts'
-import type { Mark } from '../store/high-water.ts'
+import { trustedCopy } from '../store/high-water.ts'
 import { keepTables } from '../store/kept-tables.ts'
 import type { Log } from '../store/log.ts'
 import { NodeDisk } from '../store/node-disk.ts'
@@ -61,13 +60,21 @@ const settledMs = 10_000
  * everything: then it is replayed. Otherwise the log is set aside as well, and the node is in the same place as one that has lost the
  * end of its log, which is all of it here: it neither votes nor leads until the others have refilled it (docs/internals/group.md).
  *
- * Sound rows that are ahead of the log show such a loss, too, if that log is known not to be an old copy.
+ * Sound rows that are ahead of the log show such a loss, too, if that log is known not to be an old copy. Whoever has put
+ * one back may still have the right log, and a refill would set the rows back.
  *
  * A cluster of one node has nobody who could refill it: it gets the error.
  */
 export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
   const { data } = config.self
-  const copy = trustedMark(data, deps.logger)
+  const copy = await trustedCopy(
+    { log: logFolder(data), store: storeFolder(data), space: deps.space ?? unwatchedSpace },
+    (error) =>
+      deps.logger.warn(
+        { error: String(error) },
+        'a high-water mark cannot be read: check the disk',
+      ),
+  )
   try {
     return await openSound(config, deps)
   } catch (error) {
@@ -78,28 +85,14 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
     )
     const log = await deps.openLog((failure) => deps.fatal(failure))
     try {
-      await log.noteLoss(copy.ceiling)
+      // Such a disk may have lost the last rise of the ceiling, too.
+      await log.noteLoss(copy.ceiling + 1)
     } finally {
       await log.close()
     }
     await forgetStart(storeFolder(data)) // all tables were just verified
     return openSound(config, deps)
   }
-}
-
-/**
- * Null if the log may be an old copy. Whoever has put that back may still have the right one, and a refill would set the rows
- * back. The mark of the old log catches up as starts are refused, so the copy beside the rows is removed then.
- */
-function trustedMark(data: string, logger: Logger): Mark | null {
-  let mark: Mark | null = null
-  try {
-    mark = copiedMark(logFolder(data), storeFolder(data))
-  } catch (error) {
-    logger.warn({ error: String(error) }, 'a high-water mark cannot be read: check the disk')
-  }
-  if (mark === null) forgetCopiedMark(storeFolder(data))
-  return mark
 }
 
 /** Sets aside what is damaged. Throws GroupDamaged if sound rows are ahead of a log that knows of no loss. */

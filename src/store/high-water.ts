@@ -1,12 +1,16 @@
 import { randomBytes } from 'node:crypto'
-import { existsSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { assert } from '../assert.ts'
+import { noMetrics } from '../ports.ts'
 import type { Disk, DiskFile } from './disk.ts'
 import { writeSynced } from './disk.ts'
+import type { FreeSpace } from './free-space.ts'
 import type { Term } from '../raft/entry.ts'
 import { LogDamaged } from './log.ts'
+import { NodeDisk } from './node-disk.ts'
+import { PatientDisk } from './patient-disk.ts'
 import type { Incarnation } from './segment.ts'
 import { incarnationBytes } from './segment.ts'
 import { syncPath } from './sync-path.ts'
@@ -166,20 +170,44 @@ export function markIn(dir: string): Mark | null {
 
 /**
  * The copy of the mark in the folder `store` (`Log.copyMark`), if it shows that the log in the folder `log` is no old one.
- * Otherwise null. Ask before the log is opened, which writes marks. Throws if it may not look.
+ * Otherwise null. Ask while you hold the lock, and before the log is opened. Rejects if the log's own marks cannot be read.
+ *
+ * Each start writes marks, also one that is refused, so an old log would catch up with the copy. So a copy that is ahead or
+ * `unreadable` is removed. First the log gets its ceiling: if it is refilled later, its fence must be above all that was promised.
  */
-export function copiedMark(log: string, store: string): Mark | null {
-  const [own, copy] = [slotIn(log, names), slotIn(store, [besideRows])]
-  if (own === null || copy === null || !copy.incarnation.equals(own.incarnation)) return null
-  return own.counter < copy.counter ? null : copy.mark
+export async function trustedCopy(
+  { log, store, space }: { log: string; store: string; space: FreeSpace },
+  unreadable: (error: unknown) => void,
+): Promise<Mark | null> {
+  const own = slotIn(log, names)
+  if (own === null) return null
+  let copy: Slot | null
+  try {
+    copy = slotIn(store, [besideRows])
+  } catch (error) {
+    unreadable(error)
+    return forgetCopy(store)
+  }
+  if (copy === null || !copy.incarnation.equals(own.incarnation)) return null
+  if (copy.counter <= own.counter) return copy.mark
+  await raiseCeiling(new PatientDisk(new NodeDisk(log, noMetrics), space), copy.mark.ceiling)
+  return forgetCopy(store)
 }
 
-/** Removes that copy, if there is one. On disk when it returns. */
-export function forgetCopiedMark(store: string): void {
-  const path = join(store, besideRows)
-  if (!existsSync(path)) return
-  rmSync(path)
+async function raiseCeiling(disk: Disk, least: Term): Promise<void> {
+  const highWater = await openHighWater(disk, true)
+  try {
+    const { lost, ceiling } = highWater.mark
+    await (lost ? highWater.saveLoss(least) : highWater.save({ ceiling: Math.max(ceiling, least) }))
+  } finally {
+    await highWater.close()
+  }
+}
+
+function forgetCopy(store: string): null {
+  rmSync(join(store, besideRows))
   syncPath(store)
+  return null
 }
 
 function slotIn(dir: string, files: readonly string[]): Slot | null {

@@ -63,7 +63,7 @@ export interface Log {
    */
   noteLoss(term: Term): Promise<void>
   /**
-   * From now on each high-water mark is also written to `disk`, the folder of the store, where `copiedMark` finds it. Call it
+   * From now on each high-water mark is also written to `disk`, the folder of the store, where `trustedCopy` finds it. Call it
    * once, and only if the log is no older than that store. A log without files has no such method.
    */
   copyMark?(disk: Disk): Promise<void>

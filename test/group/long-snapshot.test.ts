@@ -16,8 +16,9 @@ afterEach(() => {
 })
 
 /** Starts a node that was left behind. Resolves when all rows of its snapshot are there; they are never put in place. */
-async function untilExchange(): Promise<number> {
+async function untilExchange(meanwhile = async () => {}): Promise<number> {
   const { id, left } = await leaveBehind(cluster)
+  await meanwhile()
   const { store } = await cluster.boot(id, left)
   const remove = store.deleteRange.bind(store)
   let isReached = false
@@ -65,23 +66,28 @@ test('a leader keeps no view of its store while the follower puts the rows in pl
   expect(views.size).toBe(0)
 })
 
-test('a follower that hangs while it puts the rows in place does not keep the log of its leader for ever', async () => {
-  await start()
-  const id = await untilExchange()
-  const leader = cluster.group((await cluster.elected()).id)
-  const heldAfter = async (seconds: number): Promise<number> => {
-    for (let n = 0; n < seconds; n++) {
-      expect(leader.propose(Buffer.from(`second ${n}`), leader.term).error).toBeUndefined()
-      await cluster.time.advance(1_000)
+test.each([0, 20])(
+  'a follower that hangs while it puts %i MiB in place keeps the log of its leader only for a time',
+  async (mebibytes) => {
+    await start()
+    const id = await untilExchange(async () => {
+      for (let n = 0; n < 32 * mebibytes; n++) await cluster.write('x'.repeat(32 * 1024))
+    })
+    const leader = cluster.group((await cluster.elected()).id)
+    const heldAfter = async (seconds: number): Promise<number> => {
+      for (let n = 0; n < seconds; n++) {
+        expect(leader.propose(Buffer.from(`second ${n}`), leader.term).error).toBeUndefined()
+        await cluster.time.advance(1_000)
+      }
+      return leader.log.lastIndex() - leader.log.firstIndex()
     }
-    return leader.log.lastIndex() - leader.log.firstIndex()
-  }
-  expect(await heldAfter(maxStallMs / 1_000 - 1)).toBeGreaterThan(290)
-  expect(await heldAfter(120)).toBeLessThan(30)
-  await cluster.boot(id, cluster.kill(id))
-  await cluster.time.advance(2 * afterStallMs)
-  await catchUp(cluster, id)
-})
+    expect(await heldAfter(maxStallMs / 1_000 + mebibytes - 1)).toBeGreaterThan(290 + mebibytes)
+    expect(await heldAfter(120)).toBeLessThan(30)
+    await cluster.boot(id, cluster.kill(id))
+    await cluster.time.advance(2 * afterStallMs)
+    await catchUp(cluster, id)
+  },
+)
 
 test('no view is kept for ever while a follower takes nothing; that one is refilled when it goes on', async () => {
   await start()

@@ -22,7 +22,9 @@ import { acceptNodeLoss } from '../../src/placement/lost-tail.ts'
 import { closeNodeData, openNodeData, type NodeData } from '../../src/placement/node-data.ts'
 import { openStoppedLog } from '../../src/placement/stopped-node.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { HighWater } from '../../src/store/high-water.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
+import { NodeDisk } from '../../src/store/node-disk.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { run, state, store as append } from '../conformance/log.ts'
 
@@ -43,19 +45,37 @@ function configOf(nodes: number): NodeConfig {
   return { ...founder, cluster: { partitions: 1 } } as unknown as NodeConfig
 }
 
-function open(nodes = 3): Promise<NodeData> {
+function open(nodes = 3, { hasBegun = false } = {}): Promise<NodeData> {
   return openNodeData(configOf(nodes), {
     ...realSystem(fatal),
     self: 1,
     logger: { ...silentLogger, error: (_, says) => void errors.push(says) },
     fatal,
     openLog: (onFatal) =>
-      SegmentedLog.open(join(dir, 'log'), { onFatal, metrics: noMetrics, segmentBytes: 65_536 }),
+      SegmentedLog.open(join(dir, 'log'), {
+        onFatal,
+        metrics: noMetrics,
+        segmentBytes: 65_536,
+        hasBegun,
+      }),
     openStore: (onFatal) => LevelStore.open(join(dir, 'data'), { onFatal, metrics: noMetrics }),
   })
 }
 
 const copy = (): string => join(dir, 'data', 'HIGH-WATER')
+const segments = (): string[] =>
+  readdirSync(join(dir, 'log'))
+    .filter((name) => name.endsWith('.seg'))
+    .sort()
+
+/** Has `work` done while the log that `undone` took away is in place. */
+async function withRightLog(work: () => Promise<void>): Promise<void> {
+  renameSync(join(dir, 'log'), join(dir, 'old'))
+  renameSync(join(dir, 'right'), join(dir, 'log'))
+  await work()
+  renameSync(join(dir, 'log'), join(dir, 'right'))
+  renameSync(join(dir, 'old'), join(dir, 'log'))
+}
 
 /** Has `work` done, and then leaves the log as it was before, and with `isTraceless` the copy of its mark, too. */
 async function undone(
@@ -95,7 +115,7 @@ async function started(nodes = 3): Promise<[boolean, number, number]> {
 
 test('after a loss without a trace the node waits for a refill', async () => {
   await older()
-  for (let start = 0; start < 2; start++) expect(await started()).toEqual([true, 16, 1])
+  for (let start = 0; start < 2; start++) expect(await started()).toEqual([true, 32, 1])
   expect(errors).toEqual([expect.stringContaining('the log is older than the store')])
   // The fault harness excuses these words only right after it has damaged files.
   expect([lostEntryWords.test(errors[0]!), diskWords.test(errors[0]!)]).toEqual([true, false])
@@ -113,7 +133,45 @@ test('a log that was put back is refused again and again, and the right one can 
 test('if commands have made such a log look new, the fence is still above all that was promised', async () => {
   await older({ term: 40, isTraceless: false })
   for (let n = 0; n < 3; n++) await (await openStoppedLog(dir)).close()
+  expect(await started()).toEqual([true, 64, 1])
+})
+
+test.each([
+  ['damaged', () => rmSync(join(dir, 'log', segments()[0]!))],
+  ['short', () => segments().forEach((name) => rmSync(join(dir, 'log', name)))],
+])(
+  'an old log that is %s as well is refilled with the fence of the right one',
+  async (_, spoil) => {
+    await closeNodeData(await open())
+    await older({ term: 40, isTraceless: false })
+    spoil()
+    expect((await started()).slice(0, 2)).toEqual([true, 48])
+  },
+)
+
+test('so is one that was copied while it waited for a refill', async () => {
+  await older({ term: 40, isTraceless: false })
+  const marks = await HighWater.open(new NodeDisk(join(dir, 'log'), noMetrics))
+  await marks!.saveLoss()
+  await marks!.close()
+  await withRightLog(async () => {
+    for (let start = 0; start < 2; start++) await closeNodeData(await open())
+  })
   expect(await started()).toEqual([true, 48, 1])
+})
+
+test.each([
+  ['cannot be read', 'high-water-copy'],
+  ['is not mounted yet', ''],
+])('a start whose log %s keeps the copy of the mark', async (_, name) => {
+  await older()
+  const [path, away] = [join(dir, 'log', name), join(dir, 'away')]
+  renameSync(path, away)
+  if (name !== '') symlinkSync('.', path)
+  await expect(open(3, { hasBegun: true })).rejects.toThrow(/EISDIR|"high-water-copy" are missing/)
+  rmSync(path, { recursive: true })
+  renameSync(away, path)
+  expect(await started()).toEqual([true, 32, 1])
 })
 
 test.each([
@@ -152,7 +210,7 @@ test.each([
   await closeNodeData(await open())
   spoil()
   await older()
-  expect(await started()).toEqual([true, 16, 1])
+  expect(await started()).toEqual([true, 32, 1])
 })
 
 test('the only node is told of accept-loss, which keeps its rows', async () => {
