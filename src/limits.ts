@@ -92,7 +92,21 @@ export class MemoryShare {
 /** Counts what is taken of something, by who has it (an address, a user): places, bytes or calls. */
 export class Shares {
   readonly #taken = new Map<string, { count: number }>()
+  readonly #keptUpTo: number
   #all = 0
+
+  /**
+   * Up to `keptUpTo` owners stay in the table when they have nothing. That is for shares that come and go with each request: a Map
+   * that is always added to and deleted from makes its table anew again and again.
+   */
+  constructor(keptUpTo = 0) {
+    this.#keptUpTo = keptUpTo
+  }
+
+  /** How many owners the table has. */
+  get size(): number {
+    return this.#taken.size
+  }
 
   take(who: string, count = 1): void {
     const share = this.#taken.get(who)
@@ -104,9 +118,10 @@ export class Shares {
   leave(who: string, count = 1): void {
     const share = this.#taken.get(who)
     if (share === undefined) return
-    this.#all -= Math.min(count, share.count)
-    share.count -= count
-    if (share.count <= 0) this.#taken.delete(who)
+    const left = Math.min(count, share.count)
+    this.#all -= left
+    share.count -= left
+    if (share.count === 0 && this.#taken.size > this.#keptUpTo) this.#taken.delete(who)
   }
 
   /**

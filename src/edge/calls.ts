@@ -17,6 +17,8 @@ import { IdTable } from './id-table.ts'
 export const maxCalls = 50_000
 /** Calls that are held back are tried again after this time, ms. Deadlines are checked no more often than that. */
 const sweepMs = 25
+/** Users whose share of the calls keeps its place while they have none. */
+const keptPayers = 4_096
 
 /** `again`: it was no answer yet, and the call is sent once more, a little later. */
 export type AnswerVerdict = 'done' | 'more' | 'again'
@@ -84,7 +86,7 @@ interface Lane {
 export class Calls {
   readonly #lanes: Lane[]
   readonly #byId: IdTable<Call>
-  readonly #shares = new Shares()
+  readonly #shares = new Shares(keptPayers)
   readonly #post: Post
   readonly #clock: Clock
   readonly #timers: Timers
