@@ -108,7 +108,7 @@ test.each([
 test.each([
   ['n2 is not purged: it has restarted', () => (world.n2.report = { bootId: '2' })],
   ['n2 is not purged: no leader', () => (world.n2.report = { error: 'no leader' })],
-  ['a move may take old texts along', () => (world.started = () => world.table.tableVersion++)],
+  ['not complete: partitions move', () => (world.started = () => world.table.tableVersion++)],
 ])('it is no success: %s', async (says, happen) => {
   happen()
   const failure = { exit: 'failed', message: expect.stringContaining(says) }

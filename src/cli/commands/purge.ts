@@ -58,7 +58,7 @@ export const purgeCommand: CommandModule<object, PurgeArguments> = {
       error === null ? [] : [`${node} is not purged: ${error}`],
     )
     if (faults.length === 0 && table !== undefined && table !== (await settledTable(known)))
-      faults.push(moves)
+      faults.push(`the purge is not complete: ${moves}`)
     if (json) printJson({ purged: faults.length === 0, nodes })
     else show(nodes)
     if (faults.length > 0) throw new CommandFailed('failed', faults.join('\n'))
