@@ -29,10 +29,9 @@ import type {
 import { CommandFailed } from '../exit-codes.ts'
 import { sentChanges } from './sent-changes.ts'
 
-/**
- * Returns the admin tokens that `address` may get, the most likely first. `realm`: the name of the cluster, as the node gave it.
- */
-export type Credentials = (realm: string, address: string) => readonly string[]
+/** Returns the admin tokens to try, the most likely first. `realm`: the name of the cluster, as the node gave it. */
+export type Credentials = (realm: string) => readonly string[]
+type WhyNot = () => string | undefined
 
 /** A node answered, but did not do it. The message has the cure. */
 export class AdminRefused extends Error {
@@ -72,7 +71,7 @@ export class AdminUnclear extends Error {
 export class AdminUnanswered extends CommandFailed {
   /** Without the address of the node. */
   readonly reason: string
-  /** Nobody listens there, so the request has not arrived. */
+  /** No node listens there, so the request has not arrived. */
   readonly isAbsent: boolean
 
   constructor(address: string, reason: string, isAbsent = false) {
@@ -108,6 +107,8 @@ export class AdminClient {
   readonly address: string
   readonly #timeoutMs: number
   readonly #credentials: Credentials
+  /** Asked before each request. If it gives a reason, nothing is sent, and the request fails as if nobody listened. */
+  readonly #whyNot: WhyNot | undefined
   /** Known once a node has wanted it. */
   #adminToken: string | undefined
   /** The node has taken a token. If it refuses that later, the secret was changed. */
@@ -115,10 +116,16 @@ export class AdminClient {
   /** The address has answered in a way that only a node does. */
   #isNode = false
 
-  constructor(address: string, timeoutMs = 2_000, credentials: Credentials = () => []) {
+  constructor(
+    address: string,
+    timeoutMs = 2_000,
+    credentials: Credentials = () => [],
+    whyNot?: WhyNot,
+  ) {
     this.address = address
     this.#timeoutMs = timeoutMs
     this.#credentials = credentials
+    this.#whyNot = whyNot
   }
 
   /** Another node of the same cluster. */
@@ -329,7 +336,7 @@ export class AdminClient {
     const tried = new Set([undefined, sent])
     const end = performance.now() + newSecretMs
     for (;;) {
-      for (const adminToken of [this.#adminToken, ...this.#credentials(realm, this.address)]) {
+      for (const adminToken of [this.#adminToken, ...this.#credentials(realm)]) {
         if (tried.has(adminToken)) continue
         tried.add(adminToken)
         reply = await this.#send({ ...call, adminToken }, isChange)
@@ -345,6 +352,8 @@ export class AdminClient {
 
   /** Throws AdminUnanswered. `mayChange`: it asks for a change, and has the token for that. */
   async #send(call: AdminCall, mayChange: boolean): Promise<AdminReply> {
+    const whyNot = this.#whyNot?.()
+    if (whyNot !== undefined) throw new AdminUnanswered(this.address, whyNot, true)
     const reply = await adminCall(this.address, call).catch((error: NodeJS.ErrnoException) => {
       const isAbsent = error.code === 'ECONNREFUSED'
       if (mayChange && !isAbsent) sentChanges.inDoubt++

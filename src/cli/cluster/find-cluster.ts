@@ -4,11 +4,11 @@ import { whyUnanswered } from '../../admin/admin-call.ts'
 import { ConfigRefused } from '../../config/cluster-file.ts'
 import type { NodeSeed } from '../../config/cluster-file.ts'
 import { loadCluster, noOverrides } from '../../config/config.ts'
-import type { SecretSource } from '../../config/config.ts'
+import type { FirstMember, SecretSource } from '../../config/config.ts'
 import { withCure } from '../../config/machine-cure.ts'
 import { currentSecrets } from '../../config/secret-versions.ts'
 import { accessKeys, readSecret } from '../../config/secrets.ts'
-import { readKnownMembers } from '../../placement/known-members.ts'
+import { knownMembersFile, readKnownMembers } from '../../placement/known-members.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import {
   AdminClient,
@@ -86,32 +86,50 @@ export function findCluster(where: Whereabouts): KnownNode[] {
   const { cluster, nodes } = loadCluster(file, noOverrides)
   const all = [...nodes, ...joinedBeside(nodes, cluster.name)]
   const folders = all.map(({ data }) => data)
-  const credentials = credentialsOf(where, cluster.secret, (address) => {
-    const there = all.filter(({ admin }) => admin === address)
-    const isLeft = there.length > 0 && there.every((it) => isRemoved(it, nodes, folders))
-    return isLeft ? [] : folders
-  })
-  return all.map(({ name, admin, zone }) => ({
-    name,
-    zone,
-    admin: new AdminClient(admin, undefined, credentials),
+  const credentials = credentialsOf(where, cluster.secret, folders)
+  return all.map((node) => ({
+    name: node.name,
+    zone: node.zone,
+    admin: new AdminClient(node.admin, undefined, credentials, () =>
+      whyRemoved(node, nodes, folders),
+    ),
   }))
 }
 
+interface MemberList {
+  readonly file: string
+  readonly members: readonly FirstMember[]
+}
+
+/** Empty if the folder tells nothing. Commands must work without the right to read data, and beside a disk that fails. */
+function memberListIn(folder: string): MemberList[] {
+  try {
+    const members = readKnownMembers(folder)
+    return members === null ? [] : [{ file: join(folder, knownMembersFile), members }]
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error
+    return []
+  }
+}
+
 /**
- * True if a data folder here knows that this founder was removed, and no member has taken its address. It stays in the file for
- * ever, and whoever has its machine now must not get the token of a new secret.
+ * Says so if a data folder here knows that this founder was removed, and no member has taken its address. It stays in the file
+ * for ever. Whoever has its address now is not even asked for facts: they could name another address to which the token would go.
  */
-function isRemoved(
+function whyRemoved(
   node: NodeSeed,
   founders: readonly NodeSeed[],
   folders: readonly string[],
-): boolean {
+): string | undefined {
   const index = founders.indexOf(node) + 1
-  if (index === 0) return false
-  const lists = folders.map(readKnownMembers).filter((it) => it !== null)
-  const isReplaced = lists.flat().some((it) => it.index !== index && it.peer === node.peer)
-  return !isReplaced && lists.some((members) => members.every((it) => it.index !== index))
+  if (index === 0) return undefined
+  const lists = folders.flatMap(memberListIn)
+  const isReplaced = lists.some(({ members }) =>
+    members.some((it) => it.index !== index && it.peer === node.peer),
+  )
+  const without = lists.find(({ members }) => members.every((it) => it.index !== index))
+  if (isReplaced || without === undefined) return undefined
+  return `not asked, because ${without.file} says that ${node.name} was removed. If that folder is of an earlier cluster, move it away or say --admin`
 }
 
 /**
@@ -162,23 +180,20 @@ function refuseHidden(file: string): void {
 
 /**
  * Reads the secret only when a node asks for the token. So nobody needs the right to read it just
- * to see facts. `foldersFor`: the data folders whose secrets count for an address. Those on this machine know whether it was changed.
+ * to see facts. `folders`: the data folders of the nodes. Those on this machine know whether it was changed.
  */
 function credentialsOf(
   where: Whereabouts,
   known: SecretSource | undefined,
-  foldersFor: (address: string) => readonly string[] = () => [],
+  folders: readonly string[] = [],
 ): Credentials {
   const given = (where['admin-token'] ?? process.env['FLOTILLA_ADMIN_TOKEN'])?.trim()
   const path = where['secret-file']
   const secret: SecretSource | undefined = path === undefined ? known : { kind: 'file', path }
-  return (clusterName, address) => {
+  return (clusterName) => {
     if (given !== undefined && given !== '' && path === undefined) return [given]
     if (secret === undefined) return []
-    const secrets = currentSecrets(
-      readSecret(secret),
-      path === undefined ? foldersFor(address) : [],
-    )
+    const secrets = currentSecrets(readSecret(secret), path === undefined ? folders : [])
     return secrets.map((it) => accessKeys(it, clusterName).adminToken)
   }
 }
