@@ -4,12 +4,14 @@ import type { EventDelivery, Errand, Receiver, ReceiverStatus } from './receiver
 
 /** Deliveries of one partition that are handed to a receiver at a time. The others wait on the disk. */
 export const maxOpen = 256
-/** How many of them operators are shown. */
+/** With so many open ones behind another of their topic, further members who leave it wait as {@link Departures}. */
+const maxBehind = 16
+/** How many open ones operators are shown. */
 const maxShown = 16
 
 /** How far a receiver has got. It stands in a row of the partition. */
 export interface ReceiverProgress {
-  /** The first delivery that was not handed over yet. */
+  /** The first delivery that was not handed over yet. Some later ones may have passed it. */
   readonly next: number
   /** Earlier ones that it has not accepted, ascending. */
   readonly open: readonly number[]
@@ -36,6 +38,16 @@ export interface DeliveryLog {
 
 export interface NumberedRecord extends DeliveryRecord {
   readonly number: number
+}
+
+/**
+ * Deliveries that follow each other in the log, and tell that members have left one topic: a deleted group makes thousands.
+ * They stay on the disk until their turn, and count as one open delivery, so that other topics pass them.
+ */
+interface Departures {
+  from: number
+  /** Behind the last one. */
+  to: number
 }
 
 class OpenDelivery implements Errand {
@@ -81,7 +93,9 @@ export class Courier {
   /** Those that the owner before had handed over, and that were not accepted. They become open one after the other. */
   #left: number[]
   /** Those that wait behind another one of their topic or user. */
-  readonly #behind = new Map<string, OpenDelivery[]>()
+  readonly #behind = new Map<string, (OpenDelivery | Departures)[]>()
+  /** Of `#behind`, those that are not empty. */
+  readonly #departures = new Set<Departures>()
   #next: number
   #lost: number
   #reported: number
@@ -117,21 +131,26 @@ export class Courier {
   }
 
   get progress(): ReceiverProgress {
-    const open = [...this.#open.keys(), ...this.#left].toSorted((a, b) => a - b)
+    // The row has no room for departures. The next owner reads on from the first, and sends again what has passed it.
+    const next = Math.min(this.#next, ...[...this.#departures].map(({ from }) => from))
+    const open = [...this.#open.keys(), ...this.#left].filter((number) => number < next)
     const losses = { lost: this.#lost, reported: this.#reported, lastLost: this.#lastLost }
-    return { next: this.#next, open, ...losses }
+    return { next, open: open.toSorted((a, b) => a - b), ...losses }
   }
 
   /** Deliveries wait on the disk, because too many are open. Some of these may just have ended. */
   get isHeldUp(): boolean {
-    return !this.isClosed && this.log.next - this.#next > maxOpen - this.#open.size
+    return !this.isClosed && this.log.next - this.#next > this.#room
+  }
+
+  get #room(): number {
+    return maxOpen - this.#open.size - this.#departures.size
   }
 
   /** The first delivery that it may still need. */
   get floor(): number {
-    let floor = Math.min(this.#next, this.#left[0] ?? Infinity)
-    for (const number of this.#open.keys()) floor = Math.min(floor, number)
-    return floor
+    const { next, open } = this.progress
+    return open[0] ?? next
   }
 
   get status(): Omit<ReceiverStatus, 'partition'> {
@@ -141,7 +160,8 @@ export class Courier {
       return { id: this.log.idOf(number, at), entity, event: event.kind, at, tries, why }
     })
     const behind = this.log.next - Math.max(this.#next, this.log.first)
-    const waiting = this.#open.size + this.#left.length + behind
+    let waiting = this.#open.size + this.#left.length + behind
+    for (const { from, to } of this.#departures) waiting += to - from
     return { receiver: this.receiver.name, waiting, lost: this.#lost, open }
   }
 
@@ -162,10 +182,12 @@ export class Courier {
 
   /** There may be more to read, or room for more. */
   wake(): void {
-    if (this.isClosed || this.#isReading) return
+    if (this.isClosed) return
+    for (const it of this.#departures) this.#dropBefore(it, this.log.first)
+    if (this.#isReading) return
     this.#skipDropped()
     this.#tellLoss()
-    const room = maxOpen - this.#open.size
+    const room = this.#room
     if (room <= 0 || this.#next >= this.log.next) return
     const from = this.#next
     this.#isReading = true
@@ -193,9 +215,15 @@ export class Courier {
       delivery.isWithdrawn = delivery.record.number >= number
       if (delivery.isWithdrawn) this.#open.delete(delivery.record.number)
     }
+    for (const it of this.#departures) {
+      it.to = Math.min(it.to, number)
+      if (it.to <= it.from) this.#departures.delete(it)
+    }
     // One that the receiver has got keeps its line waiting until the receiver lets go of it.
     for (const [entity, behind] of this.#behind) {
-      const rest = behind.filter(({ isWithdrawn }) => !isWithdrawn)
+      const rest = behind.filter((it) =>
+        it instanceof OpenDelivery ? !it.isWithdrawn : this.#departures.has(it),
+      )
       this.#behind.set(entity, rest)
     }
     this.#changed()
@@ -214,6 +242,14 @@ export class Courier {
     this.#next = first
   }
 
+  #dropBefore(departures: Departures, number: number): void {
+    const from = Math.min(number, departures.to)
+    if (from <= departures.from) return
+    this.#lose(from - departures.from, from - 1)
+    departures.from = from
+    if (from === departures.to) this.#departures.delete(departures)
+  }
+
   /** `number`, `at`: of the last of them. The time is not known if its row has gone. */
   #lose(count: number, number: number, at = 0): void {
     this.#lastLost = `${number}-${at.toString(36)}`
@@ -225,13 +261,31 @@ export class Courier {
   }
 
   #begin(record: NumberedRecord): void {
+    if (!this.receiver.isOrdered) return this.#hand(this.#opened(record))
+    const { number, entity, event } = record
+    const behind = this.#behind.get(entity)
+    if (behind === undefined) {
+      this.#behind.set(entity, [])
+      return this.#hand(this.#opened(record))
+    }
+    if (event.kind !== 'member' || event.what !== 'left')
+      return void behind.push(this.#opened(record))
+    const last = behind.at(-1)
+    if (this.#areWaiting(last) && last.to === number) return void last.to++
+    if (behind.length < maxBehind) return void behind.push(this.#opened(record))
+    const departures = { from: number, to: number + 1 }
+    this.#departures.add(departures)
+    behind.push(departures)
+  }
+
+  #areWaiting(it: OpenDelivery | Departures | undefined): it is Departures {
+    return it !== undefined && !(it instanceof OpenDelivery) && this.#departures.has(it)
+  }
+
+  #opened(record: NumberedRecord): OpenDelivery {
     const delivery = new OpenDelivery(record, this)
     this.#open.set(record.number, delivery)
-    if (!this.receiver.isOrdered) return this.#hand(delivery)
-    const behind = this.#behind.get(record.entity)
-    if (behind !== undefined) return void behind.push(delivery)
-    this.#behind.set(record.entity, [])
-    this.#hand(delivery)
+    return delivery
   }
 
   #hand(delivery: OpenDelivery): void {
@@ -254,11 +308,34 @@ export class Courier {
       this.#open.delete(number)
       if (!isTaken) this.#lose(1, number, at)
     }
-    const behind = this.#behind.get(entity)
-    const next = behind?.shift()
-    if (next !== undefined) this.#hand(next)
-    else this.#behind.delete(entity)
+    this.#handNext(entity)
     this.#changed()
+    this.wake()
+  }
+
+  #handNext(entity: string): void {
+    const behind = this.#behind.get(entity)
+    const first = behind?.[0]
+    if (this.#areWaiting(first)) return void this.#handDeparture(entity, first).catch(this.#broken)
+    const next = behind?.shift()
+    if (next === undefined) this.#behind.delete(entity)
+    else if (next instanceof OpenDelivery) this.#hand(next)
+    else this.#handNext(entity)
+  }
+
+  async #handDeparture(entity: string, departures: Departures): Promise<void> {
+    const { from } = departures
+    const [record] = await this.log.read(from, 1)
+    if (this.isClosed) return
+    // Meanwhile it may have been dropped, or taken over by a replay.
+    if (this.#areWaiting(departures) && departures.from === from) {
+      if (record?.number === from) {
+        if (++departures.from === departures.to) this.#departures.delete(departures)
+        return this.#hand(this.#opened(record))
+      }
+      this.#dropBefore(departures, from + 1)
+    }
+    this.#handNext(entity)
     this.wake()
   }
 

@@ -32,7 +32,7 @@ export function publish(n: number): Command {
 /** `deliveries`: who outside the cluster hears of changes. */
 export function world(
   deliveries: DeliveryOptions | null = null,
-  { store = new MemoryStore(), keepMessages = 0 } = {},
+  { store = new MemoryStore(), keepMessages = 0, maxSubscriberCount = 10 } = {},
 ) {
   const time = new VirtualTime(1_800_000_000_000)
   const log: Entry[] = []
@@ -75,7 +75,7 @@ export function world(
     },
     memory,
     limits: {
-      maxSubscriberCount: 10,
+      maxSubscriberCount,
       maxChannelReaders: 10,
       maxTagCount: 16,
       minTagLength: 2,

@@ -1,0 +1,199 @@
+import { expect, test } from 'vitest'
+import type { DeliveryEvent } from '../../src/chat/delivery-event.ts'
+import { grpTopic } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { Courier, maxOpen } from '../../src/partition/courier.ts'
+import type { NumberedRecord, ReceiverProgress } from '../../src/partition/courier.ts'
+import type { EventDelivery, Receiver } from '../../src/partition/receiver.ts'
+import { silentLogger } from '../../src/ports.ts'
+import { seeded } from '../group/virtual-time.ts'
+import { actor, publish, topic, uid, withGroup } from './world.ts'
+
+const hook = { key: 1, name: 'test', isOrdered: true, settleMs: 0, lost: async () => {} }
+const other = grpTopic(5, 7)
+const members = 600
+
+/** A large group has been deleted, and then another topic has got a message. The hook has not answered since. */
+async function afterDeletion(keepBytes = 1_000_000) {
+  const taken: { delivery: EventDelivery; accept(): void }[] = []
+  const accepted: string[] = []
+  const receiver: Receiver = {
+    ...hook,
+    wants: (event) => event.kind !== 'member' || event.what === 'left',
+    async take(delivery, errand) {
+      await new Promise<void>((accept) => void taken.push({ delivery, accept }))
+      if (errand.isWanted) accepted.push(delivery.id)
+      return errand.isWanted
+    },
+  }
+  const options = { keepBytes, keepMs: 3_600_000, receivers: [receiver] }
+  const it = await withGroup(options, { maxSubscriberCount: members })
+  const settle = async (): Promise<void> => {
+    for (let n = 0; n < 5; n++) {
+      await it.run()
+      await it.commit()
+      it.time.advance(500) // the progress is due
+    }
+  }
+  const unheard = { released: () => {}, refused: () => {} }
+  it.ask('make', { kind: 'sub', create: 'grp' }, other)
+  for (let n = 1; n < members; n++) {
+    const member = { ...actor, uid: userIdFromHalves(1, n), attached: false }
+    it.partition.command(topic, member, { kind: 'sub' }, unheard)
+  }
+  await settle()
+  it.partition.ask(topic, { kind: 'close-topic', admin: 'operator' }, unheard)
+  await settle()
+  it.ask('a', publish(1), other)
+  await settle()
+  let answered = 0
+  const accept = async (most = Infinity): Promise<void> => {
+    while (answered < Math.min(most, taken.length)) {
+      taken[answered++]!.accept()
+      await it.run()
+    }
+    await settle()
+  }
+  const of = (entity: string) =>
+    taken.map(({ delivery }) => delivery).filter((one) => one.entity === entity)
+  return { ...it, settle, accept, accepted, of }
+}
+
+test('the members who leave a deleted group hold up no other topic', async () => {
+  const it = await afterDeletion()
+  expect(it.of(topic)).toHaveLength(1)
+  expect(it.of(other)).toMatchObject([{ event: { kind: 'message', seq: 1 } }])
+  expect(it.partition.deliveries?.status).toMatchObject([{ waiting: members + 2 }])
+  await it.accept()
+  const events = it.of(topic).map(({ event }) => (event.kind === 'member' ? event.uid : event.kind))
+  expect(events).toHaveLength(members + 1)
+  expect(new Set(events).size).toBe(members + 1)
+  expect(events.at(-1)).toBe('end')
+  expect(it.partition.deliveries?.status).toMatchObject([{ waiting: 0, lost: 0 }])
+})
+
+test('the next owner goes on with them, and sends again what has passed them', async () => {
+  const it = await afterDeletion()
+  await it.accept(101)
+  it.partition.follow(2, 9)
+  await it.lead(3)
+  await it.settle()
+  expect(it.of(other)).toHaveLength(2)
+  expect(it.of(other)[1]?.id).toBe(it.of(other)[0]?.id)
+  await it.accept()
+  const ids = it.of(topic).map(({ id }) => id)
+  expect(new Set(ids).size).toBe(members + 1)
+  expect(ids).toHaveLength(members + 2) // one was under way
+})
+
+test('those that are dropped while they wait are counted', async () => {
+  const it = await afterDeletion(100_000)
+  for (let n = 2; n < 400; n++) it.ask('', publish(n), other)
+  await it.settle()
+  expect(it.partition.deliveries?.status[0]?.lost).toBeGreaterThan(100)
+  await it.accept()
+  const { waiting, lost } = it.partition.deliveries!.status[0]!
+  expect(waiting).toBe(0)
+  expect(it.accepted.length + lost).toBe(members + 400)
+})
+
+/** Couriers of one owner after the other, over a log whose reads end when the test says. */
+function drawnWorld(seed: number) {
+  const random = seeded(seed)
+  const below = (n: number): number => random.below(n)
+  const records: NumberedRecord[] = []
+  /** Reads and requests that are under way. */
+  const pending: (() => void)[] = []
+  /** Since the last replay that has asked for them. */
+  const accepted = new Set<number>()
+  const faults: string[] = []
+  const log = {
+    next: 1,
+    first: 1,
+    read(from: number, limit: number) {
+      const found = records.slice(Math.max(from, log.first) - 1).slice(0, limit)
+      return new Promise<NumberedRecord[]>((done) => void pending.push(() => done(found)))
+    },
+    deliver: (it: NumberedRecord) => ({ ...it, id: `${it.number}`, message: async () => null }),
+    idOf: String,
+  }
+  const begin = (saved?: ReceiverProgress): Courier => {
+    const busy = new Set<string>()
+    const take: Receiver['take'] = ({ id, entity }, errand) => {
+      const isOwed = (it: NumberedRecord) => it.entity === entity && !accepted.has(it.number)
+      const passed = records.slice(log.first - 1, Number(id) - 1).find(isOwed)
+      if (passed !== undefined) faults.push(`${id} has passed ${passed.number}`)
+      if (busy.has(entity)) faults.push(`${id} goes beside another one`)
+      busy.add(entity)
+      return new Promise((done) => {
+        pending.push(() => {
+          busy.delete(entity)
+          if (errand.isWanted) accepted.add(Number(id))
+          done(errand.isWanted)
+        })
+      })
+    }
+    const courier = new Courier({
+      receiver: { ...hook, wants: () => true, take },
+      log,
+      saved,
+      logger: silentLogger,
+      lost: { add: () => {} },
+      changed: () => {},
+      broken: (error) => void faults.push(String(error)),
+    })
+    void courier.resume()
+    return courier
+  }
+  const add = (event: DeliveryEvent, count: number): void => {
+    const entity = grpTopic(5, below(6))
+    for (let n = 0; n < count; n++) records.push({ number: log.next++, at: 0, entity, event })
+  }
+  const step = async (): Promise<void> => {
+    pending.splice(below(pending.length), 1)[0]?.()
+    for (let n = 0; n < 3; n++) await Promise.resolve()
+  }
+  return { below, records, pending, accepted, faults, log, begin, add, step }
+}
+
+test.for(['nothing else', 'drops', 'new owners', 'replays', 'all'])(
+  'whatever is drawn, each event comes in its order or is counted as lost: %s',
+  async (what) => {
+    const has = (it: string): boolean => what === it || what === 'all'
+    for (let seed = 1; seed <= 20; seed++) {
+      const { below, log, accepted, ...it } = drawnWorld(seed)
+      let courier = it.begin()
+      for (let move = 0; move < 1_000; move++) {
+        const drawn = below(200)
+        if (drawn < 3) it.add({ kind: 'member', what: 'left', uid }, 1 + below(300))
+        else if (drawn < 12) it.add({ kind: 'end' }, 1 + below(5))
+        else if (drawn === 12 && has('drops')) log.first += below(log.next - log.first + 1)
+        else if (drawn === 13 && has('new owners')) {
+          courier.close()
+          expect(courier.progress.open.length).toBeLessThanOrEqual(2 * maxOpen)
+          courier = it.begin(courier.progress)
+        } else if (drawn === 14 && has('replays')) {
+          const from = log.first + below(log.next - log.first + 1)
+          for (let number = from; number < log.next; number++) accepted.delete(number)
+          courier.replay(from)
+        }
+        if (drawn <= 12) courier.wake()
+        await it.step()
+      }
+      while (it.pending.length > 0) await it.step()
+      courier.wake()
+      const missing = it.records.filter(({ number }) => !accepted.has(number))
+      const { waiting, lost } = courier.status
+      const kept = missing.filter(({ number }) => number >= log.first)
+      expect({ seed, faults: it.faults, kept, waiting }).toEqual({
+        seed,
+        faults: [],
+        kept: [],
+        waiting: 0,
+      })
+      // A new owner does not know of all that was accepted.
+      if (what === 'all') expect(lost).toBeGreaterThanOrEqual(missing.length)
+      else expect(lost).toBe(missing.length)
+    }
+  },
+)
