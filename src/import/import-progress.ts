@@ -56,6 +56,12 @@ export interface ImportKey {
   readonly key: string
 }
 
+/** A call that makes an account or a group, with its idempotency key. */
+export interface MakingCall<Body extends object> {
+  readonly json: Body
+  readonly key: string
+}
+
 type Change = BatchOperation<Level<string, unknown>, string, unknown>
 
 /** What an import has done, on disk: so it can go on where it ended, and take a later export. */
@@ -116,6 +122,15 @@ export class ImportProgress {
     const made = randomBytes(9).toString('base64url').replace(/^-/, '_')
     await this.#write([put(key, made)])
     return made
+  }
+
+  /** The call that was last sent to make it. Undefined: none was, or by a version up to 0.3.42. */
+  async begun<Body extends object>(what: string): Promise<MakingCall<Body> | undefined> {
+    return (await this.#level.get(`begun:${what}`)) as MakingCall<Body> | undefined
+  }
+
+  knowBegun(what: string, call: MakingCall<object>): Promise<void> {
+    return this.#write([put(`begun:${what}`, call)])
   }
 
   /** The key for the API. The cluster recognises repetitions only of calls with the same one. */

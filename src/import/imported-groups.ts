@@ -5,6 +5,7 @@ import type { Archive, Chat, OldPerson } from './archive.ts'
 import { GroupMembers, Guests } from './group-members.ts'
 import type { ImportProgress } from './import-progress.ts'
 import type { ImportedPeople } from './imported-people.ts'
+import { makeOnce } from './make-once.ts'
 import { someAtOnce } from '../limits.ts'
 
 export interface GroupsDeps {
@@ -148,7 +149,7 @@ export class ImportedGroups {
   }
 
   async #make(chat: Chat): Promise<string> {
-    const { archive, calls, progress } = this.#deps
+    const { archive, progress } = this.#deps
     const about = chat.about === undefined ? {} : { note: chat.about }
     // People find open groups by their tags.
     const tags = chat.isOpen ? (chat.name.match(tagsInName) ?? []) : []
@@ -160,9 +161,12 @@ export class ImportedGroups {
     }
     // The cluster refuses a key that came with something else before, even if that failed.
     const key = `${archive.system} chat ${chat.id} ${JSON.stringify(json)}`
-    const { topic } = await calls.call<{ topic: string }>('POST', '/v1/groups', { json, key })
+    const { topic, sent } = await makeOnce(this.#deps, `chat ${chat.id}`, '/v1/groups', {
+      json,
+      key,
+    })
     await progress.knowChat(chat.id, { topic })
-    await progress.knowPrivate(chat.id, !chat.isOpen)
+    await progress.knowPrivate(chat.id, sent.byInvitation === true)
     return topic
   }
 

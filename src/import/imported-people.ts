@@ -4,6 +4,7 @@ import { ApiRefused, isLocalRefusal } from './api-calls.ts'
 import type { Archive, OldPerson } from './archive.ts'
 import type { ImportProgress, KnownPerson } from './import-progress.ts'
 import { ImportRefused } from './import-refused.ts'
+import { makeOnce } from './make-once.ts'
 import type { EarlierPeople } from './recognize.ts'
 import { RolledBack } from './rolled-back.ts'
 import { someAtOnce } from '../limits.ts'
@@ -177,14 +178,14 @@ export class ImportedPeople {
   }
 
   async #make(person: OldPerson, former?: string): Promise<KnownPerson> {
-    const { id, name, isActive } = person
+    const { id, isActive } = person
     const externalId = this.#externalIdOf(person)
     const account =
       externalId === undefined
         ? await (isActive ? this.#withLogin(person) : this.#withoutLogin(person))
-        : { uid: (await this.#user(person, externalId)).uid }
+        : await this.#user(person, externalId).then(({ uid, name }) => ({ uid, name }))
     this.#deps.made()
-    return this.#know(id, { ...account, name, ...(former && { former }) })
+    return this.#know(id, { ...account, ...(former && { former }) })
   }
 
   /** Only their messages say what they are called. */
@@ -221,14 +222,14 @@ export class ImportedPeople {
   }
 
   /** Mattermost has only names, so who has the id already may be of another server. Then the source gets a number. */
-  async #withoutLogin(person: OldPerson): Promise<Omit<KnownPerson, 'name'>> {
+  async #withoutLogin(person: OldPerson): Promise<KnownPerson> {
     const { archive, options } = this.#deps
     const logsInByIt = options.externalId?.startsWith(`${archive.system}:`) === true
     const isTheirs = archive.system !== 'mattermost' || options.sameLogins || logsInByIt
     for (let number = 1; ; number++) {
       const lockedId = this.#lockedIdOf(person.id, number)
-      const { uid, wasThere } = await this.#user(person, lockedId)
-      if (!wasThere || isTheirs) return { uid, ...(number > 1 && { lockedId }) }
+      const { uid, name, wasThere } = await this.#user(person, lockedId)
+      if (!wasThere || isTheirs) return { uid, name, ...(number > 1 && { lockedId }) }
     }
   }
 
@@ -236,22 +237,22 @@ export class ImportedPeople {
   async #user(
     { id, name }: OldPerson,
     externalId: string,
-  ): Promise<{ uid: string; wasThere: boolean }> {
+  ): Promise<{ uid: string; name: string; wasThere: boolean }> {
     const json = { externalId, public: { fn: name } }
     const key = `${this.#deps.archive.system} user ${id} ${externalId}`
     try {
-      const made = await this.#deps.calls.call<{ user: string }>('POST', '/v1/users', { json, key })
-      return { uid: made.user, wasThere: false }
+      const { user, sent } = await makeOnce(this.#deps, key, '/v1/users', { json, key })
+      return { uid: user, name: sent.public.fn, wasThere: false }
     } catch (error) {
       if (error instanceof ApiRefused && error.user !== undefined)
-        return { uid: error.user, wasThere: true }
+        return { uid: error.user, name, wasThere: true }
       throw error
     }
   }
 
   /** If somebody else has the login name, a number is put behind it. */
-  async #withLogin(person: OldPerson): Promise<Omit<KnownPerson, 'name'>> {
-    const { archive, calls, progress, options } = this.#deps
+  async #withLogin(person: OldPerson): Promise<KnownPerson> {
+    const { archive, progress, options } = this.#deps
     const password = await progress.passwordOf(person.id)
     let wanted = loginFrom(person.login)
     for (let number = 1; ; number++) {
@@ -260,8 +261,10 @@ export class ImportedPeople {
       const json = { login, password, public: { fn: person.name } }
       const key = `${archive.system} login ${person.id} ${login}`
       try {
-        const { user } = await calls.call<{ user: string }>('POST', '/v1/users', { json, key })
-        return { uid: user, login, password }
+        // With `sameLogins`, the account of a former login name goes to whoever has that name now.
+        const what = options.sameLogins ? key : `login ${person.id}`
+        const { user, sent } = await makeOnce(this.#deps, what, '/v1/users', { json, key })
+        return { uid: user, name: sent.public.fn, login: sent.login, password }
       } catch (error) {
         if (!(error instanceof ApiRefused)) throw error
         if (error.error === 'policy' && !wanted.startsWith('user_')) {
@@ -272,7 +275,8 @@ export class ImportedPeople {
         if (error.error !== 'taken') throw error
         const isTheirs = options.sameLogins && number === 1 && this.#peopleByLogin.get(login) === 1
         const { user: uid } = error
-        if (isTheirs && uid !== undefined && !this.#earlierUids.has(uid)) return { uid }
+        if (isTheirs && uid !== undefined && !this.#earlierUids.has(uid))
+          return { uid, name: person.name }
       }
     }
   }

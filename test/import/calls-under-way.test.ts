@@ -1,0 +1,89 @@
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import type { ApiCalls } from '../../src/import/api-calls.ts'
+import { ImportProgress } from '../../src/import/import-progress.ts'
+import { api, bring, enters, folder, people, say, withOwnNode } from './import-node.ts'
+
+withOwnNode()
+
+/** Ends a run when it makes something at this path: before the call is sent, or before its answer comes. */
+const endingAt = (at: string, isMade: boolean) => (calls: ApiCalls) => {
+  const call: ApiCalls['call'] = async (method, path, body) => {
+    if (method !== 'POST' || path !== at) return calls.call(method, path, body)
+    if (isMade) await calls.call(method, path, body)
+    throw new Error('killed')
+  }
+  return { call }
+}
+
+const listed = async (what: 'users' | 'groups', text: string) =>
+  (await api.get(`/v1/${what}?text=${text}`)).body[what]
+
+test.for([true, false])(
+  'a group that was under way is there once, also if the next export differs; made: %s',
+  async (isMade) => {
+    const name = `lunch${isMade}`
+    const [ann, ben] = [`a${name}`, `b${name}`]
+    const before = {
+      'users.json': people(ann, ben),
+      'channels.json': [{ id: name, name, creator: ann, members: [ann, ben] }],
+    }
+    await expect(bring(name, before, {}, endingAt('/v1/groups', isMade))).rejects.toThrow('killed')
+    const here = await bring(name, {
+      'users.json': people(ann, ben),
+      'channels.json': [],
+      'groups.json': [{ id: name, name, creator: ann, members: [ben] }],
+      [`${name}/2021-01-01.json`]: [say(1, ben)],
+    })
+    expect(await listed('groups', name)).toMatchObject([{ topic: here[name], last: 1 }])
+    const { body } = await api.get(`/v1/groups/${here[name]}`)
+    expect(body).toMatchObject({ owner: here[ben], members: [here[ben]], tags: [] })
+    expect(await enters(here[ann], here[name])).toBe(false)
+  },
+)
+
+test('a group that cannot be made as it was begun is made anew', async () => {
+  const files = {
+    'users.json': people('cid', 'dan'),
+    'channels.json': [{ id: 'C1', name: 'anew', creator: 'cid', members: ['cid', 'dan'] }],
+  }
+  await expect(bring('anew', files, {}, endingAt('/v1/groups', false))).rejects.toThrow('killed')
+  await api.post('/v1/users/cid/suspend', {})
+  const here = await bring('anew', files)
+  expect(await listed('groups', 'anew')).toMatchObject([{ owner: here['dan'] }])
+})
+
+test.for([
+  { id: 'eve', before: {}, change: { real_name: 'Eve Married' } },
+  { id: 'fay', before: {}, change: { name: 'married' } },
+  { id: 'gus', before: { deleted: true }, change: { real_name: 'Gus Married' } },
+])(
+  'an account that was under way is there once, also if the next export differs: %o',
+  async ({ id, before, change }) => {
+    const files = (more = {}) => ({
+      'users.json': [{ id, name: id, real_name: `Old ${id}`, ...before, ...more }],
+      'channels.json': [],
+    })
+    await expect(bring(id, files(), {}, endingAt('/v1/users', true))).rejects.toThrow('killed')
+    const [first] = await listed('users', `Old ${id}`)
+    await bring(id, files(change))
+    const progress = new ImportProgress(join(folder, id))
+    await progress.open()
+    onTestFinished(() => progress.close())
+    const { uid, name, login } = (await progress.people()).get(id)!
+    expect([uid, name, login]).toEqual([first.user, first.name, first.login])
+  },
+)
+
+test('with the same logins, who has taken the name of somebody under way does not share their account', async () => {
+  const files = (...users: object[]) => ({ 'users.json': users, 'channels.json': [] })
+  const options = { sameLogins: true }
+  const before = files({ id: 'U1', name: 'hal' })
+  await expect(bring('hal', before, options, endingAt('/v1/users', true))).rejects.toThrow('killed')
+  const here = await bring(
+    'hal',
+    files({ id: 'U1', name: 'ida' }, { id: 'U2', name: 'hal' }),
+    options,
+  )
+  expect(here['U1']).not.toBe(here['U2'])
+})
