@@ -60,7 +60,8 @@ export const realClock: Clock = {
 }
 
 export const realRandom: Random = {
-  below: (bound) => randomInt(bound),
+  // `randomInt` returns a boxed float. A field of Raft that gets its first one, as at a failover, makes V8 drop compiled code.
+  below: (bound) => Math.floor(randomInt(bound)),
 }
 
 /** Above: the remaining tasks run in the next turn of the event loop. */

@@ -6,8 +6,8 @@ test('somebody is admitted while they have no more than is free, whatever others
   const who = fc.constantFrom('a', 'b', 'c')
   const step = fc.tuple(who, fc.integer({ min: -9, max: 9 }), who, fc.nat(12))
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
-      const shares = new Shares()
+    fc.property(fc.array(step, { maxLength: 40, size: 'max' }), fc.nat(3), (steps, keptUpTo) => {
+      const shares = new Shares(keptUpTo)
       const taken = { a: 0, b: 0, c: 0 }
       for (const [user, count, asker, free] of steps) {
         if (count < 0) shares.leave(user, -count)
@@ -17,4 +17,12 @@ test('somebody is admitted while they have no more than is free, whatever others
       }
     }),
   )
+})
+
+test.each([0, 2])('of those who have nothing, the table keeps %i if it is told to', (keptUpTo) => {
+  const shares = new Shares(keptUpTo)
+  const users = ['a', 'b', 'c', 'd', 'e']
+  for (const user of users) shares.take(user)
+  for (const user of users) shares.leave(user)
+  expect(shares.size).toBe(keptUpTo)
 })
