@@ -29,9 +29,14 @@ export function flotillaSystem({ build, runtime, isTls = false }: FlotillaVarian
       try {
         const users = new BenchUsers(target.urls, mostUsers)
         const topic = await users.newTopic(0)
+        // A cluster that serves several rounds has the same users in each: otherwise its group would grow.
+        let open = 0
         return {
           pids: () => target.pids(),
-          connect: async (node) => new FlotillaConnection(await users.connect(node), topic),
+          connect: async (node) => {
+            const session = await users.connect(node, open++)
+            return new FlotillaConnection(session, topic, () => open--)
+          },
           stop: () => target.close(),
         }
       } catch (error) {
@@ -56,10 +61,12 @@ function nameOf({ build, runtime, isTls }: FlotillaVariant): string {
 class FlotillaConnection implements Connection {
   readonly #session: BenchSession
   readonly #topic: string
+  readonly #onClose: () => void
 
-  constructor(session: BenchSession, topic: string) {
+  constructor(session: BenchSession, topic: string, onClose: () => void) {
     this.#session = session
     this.#topic = topic
+    this.#onClose = onClose
   }
 
   async publish(body: string): Promise<void> {
@@ -76,5 +83,6 @@ class FlotillaConnection implements Connection {
 
   close(): void {
     this.#session.destroy()
+    this.#onClose()
   }
 }
