@@ -131,9 +131,13 @@ export class Courier {
   }
 
   get progress(): ReceiverProgress {
-    // The row has no room for departures. The next owner reads on from the first, and sends again what has passed it.
-    const next = Math.min(this.#next, ...[...this.#departures].map(({ from }) => from))
+    // The row has no room for many departures. The next owner reads on from the first, and sends again what has passed it.
+    const unlisted = this.#departing > maxOpen ? [...this.#departures] : []
+    const next = Math.min(this.#next, ...unlisted.map(({ from }) => from))
     const open = [...this.#open.keys(), ...this.#left].filter((number) => number < next)
+    for (const { from, to } of this.#departures) {
+      for (let number = from; number < Math.min(to, next); number++) open.push(number)
+    }
     const losses = { lost: this.#lost, reported: this.#reported, lastLost: this.#lastLost }
     return { next, open: open.toSorted((a, b) => a - b), ...losses }
   }
@@ -147,6 +151,11 @@ export class Courier {
     return maxOpen - this.#open.size - this.#departures.size
   }
 
+  /** How many deliveries wait as departures. */
+  get #departing(): number {
+    return [...this.#departures].reduce((sum, { from, to }) => sum + to - from, 0)
+  }
+
   /** The first delivery that it may still need. */
   get floor(): number {
     const { next, open } = this.progress
@@ -154,14 +163,15 @@ export class Courier {
   }
 
   get status(): Omit<ReceiverStatus, 'partition'> {
-    const open = [...this.#open.values()].slice(0, maxShown).map((it) => {
+    // A departure becomes open after later ones.
+    const all = [...this.#open.values()].toSorted((a, b) => a.record.number - b.record.number)
+    const open = all.slice(0, maxShown).map((it) => {
       const { number, at, entity, event } = it.record
       const { tries, why } = it
       return { id: this.log.idOf(number, at), entity, event: event.kind, at, tries, why }
     })
     const behind = this.log.next - Math.max(this.#next, this.log.first)
-    let waiting = this.#open.size + this.#left.length + behind
-    for (const { from, to } of this.#departures) waiting += to - from
+    const waiting = this.#open.size + this.#left.length + this.#departing + behind
     return { receiver: this.receiver.name, waiting, lost: this.#lost, open }
   }
 

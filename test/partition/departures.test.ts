@@ -86,6 +86,28 @@ test('the next owner goes on with them, and sends again what has passed them', a
   expect(ids).toHaveLength(members + 2) // one was under way
 })
 
+test('if few of them are left, the next owner sends nothing again that has passed them', async () => {
+  const it = await afterDeletion()
+  await it.accept(members - 100)
+  it.partition.follow(2, 9)
+  await it.lead(3)
+  await it.settle()
+  await it.accept()
+  expect(it.of(other)).toHaveLength(1)
+  const ids = it.of(topic).map(({ id }) => id)
+  expect(new Set(ids).size).toBe(members + 1)
+  expect(ids).toHaveLength(members + 2) // one was under way
+})
+
+test('operators see the one that is being sent before later events', async () => {
+  const it = await afterDeletion()
+  for (let n = 2; n < 100; n++) it.ask('', publish(n), other)
+  await it.settle()
+  await it.accept(50)
+  const [oldest] = it.partition.deliveries!.status[0]!.open
+  expect(oldest).toMatchObject({ id: it.of(topic).at(-1)?.id, event: 'member' })
+})
+
 test('those that are dropped while they wait are counted', async () => {
   const it = await afterDeletion(100_000)
   for (let n = 2; n < 400; n++) it.ask('', publish(n), other)
