@@ -165,8 +165,9 @@ export class ImportedGroups {
       json,
       key,
     })
-    await progress.knowChat(chat.id, { topic })
+    // First: a known group without this note would pass for one of 0.2.0, whose members stay when it is closed.
     await progress.knowPrivate(chat.id, sent.byInvitation === true)
+    await progress.knowChat(chat.id, { topic })
     return topic
   }
 

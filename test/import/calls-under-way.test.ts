@@ -1,8 +1,8 @@
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { ApiCalls } from '../../src/import/api-calls.ts'
 import { ImportProgress } from '../../src/import/import-progress.ts'
-import { api, bring, enters, folder, people, say, withOwnNode } from './import-node.ts'
+import { api, bring, enters, folder, people, reads, say, withOwnNode } from './import-node.ts'
 
 withOwnNode()
 
@@ -39,6 +39,38 @@ test.for([true, false])(
     const { body } = await api.get(`/v1/groups/${here[name]}`)
     expect(body).toMatchObject({ owner: here[ben], members: [here[ben]], tags: [] })
     expect(await enters(here[ann], here[name])).toBe(false)
+  },
+)
+
+test.for(['the call', 'knowChat', 'knowPrivate'] as const)(
+  'a channel that became private while its open group was under way keeps no outsider; ended at %s',
+  async (at) => {
+    const id = at.replace(' ', '')
+    const [admin, member, stranger] = [`a${id}`, `m${id}`, `s${id}`]
+    const users = [{ id: admin, name: admin, is_admin: true }, ...people(member, stranger)]
+    // Its name makes no tag, and it has no members, so the admin owns it.
+    const channel = { id, name: 'x' }
+    const before = { 'users.json': users, 'channels.json': [{ ...channel, members: [] }] }
+    if (at !== 'the call') {
+      const spy = vi.spyOn(ImportProgress.prototype, at).mockRejectedValueOnce(new Error('killed'))
+      onTestFinished(() => spy.mockRestore())
+    }
+    const meddle = at === 'the call' ? endingAt('/v1/groups', true) : undefined
+    const known = await listed('groups', 'x')
+    await expect(bring(id, before, {}, meddle)).rejects.toThrow('killed')
+    const isNew = (it: { topic: string }) => !JSON.stringify(known).includes(it.topic)
+    const { topic } = (await listed('groups', 'x')).find(isNew)
+    expect(await enters(stranger.toLowerCase(), topic)).toBe(true)
+
+    const here = await bring(id, {
+      'users.json': users,
+      'groups.json': [{ ...channel, members: [member] }],
+      'x/2021-01-01.json': [say(1, member)],
+    })
+    expect(here[id]).toBe(topic)
+    const readers = [admin, member, stranger].map((it) => reads(here[it], topic))
+    expect(await Promise.all(readers)).toEqual([false, true, false])
+    expect(await enters(here[stranger], topic)).toBe(false)
   },
 )
 
