@@ -1,9 +1,9 @@
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { askAny, findCluster } from '../../src/cli/cluster/find-cluster.ts'
 import { ClusterSecrets } from '../../src/config/secret-versions.ts'
@@ -97,6 +97,19 @@ test('if a folder leaves nobody to ask, the command names it', async () => {
     exit: 'unreachable',
     message: expect.stringContaining(`${list} says that n2 was removed`),
   })
+})
+
+test.each([
+  ['of an earlier cluster', [n1, n2], [n2, { ...n1, index: 3, peer: 'other:1' }], 'admin token'],
+  ['of the removed node', [n2], [n1, n2], 'n1 was removed'],
+])('an older folder %s does not count', async (_whose, members, older, says) => {
+  const { config } = await machine(members)
+  const data = join(dirname(config), 'n1')
+  const list = join(data, knownMembersFile)
+  mkdirSync(data)
+  writeFileSync(list, JSON.stringify(older))
+  utimesSync(list, 1, 1)
+  await expect(findCluster({ config })[0]!.admin.secret()).rejects.toThrow(says)
 })
 
 test('a list of members that cannot be read keeps no command from working', async () => {

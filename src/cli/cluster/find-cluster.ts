@@ -98,6 +98,7 @@ export function findCluster(where: Whereabouts): KnownNode[] {
 
 interface MemberList {
   readonly file: string
+  readonly writtenMs: number
   readonly members: readonly FirstMember[]
 }
 
@@ -105,7 +106,8 @@ interface MemberList {
 function memberListIn(folder: string): MemberList[] {
   try {
     const members = readKnownMembers(folder)
-    return members === null ? [] : [{ file: join(folder, knownMembersFile), members }]
+    const file = join(folder, knownMembersFile)
+    return members === null ? [] : [{ file, writtenMs: statSync(file).mtimeMs, members }]
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error
     return []
@@ -113,7 +115,7 @@ function memberListIn(folder: string): MemberList[] {
 }
 
 /**
- * Says so if a data folder here knows that this founder was removed, and no member has taken its address. It stays in the file
+ * Says so if the newest list of members here lacks this founder, and no member has taken its address. It stays in the file
  * for ever. Whoever has its address now is not even asked for facts: they could name another address to which the token would go.
  */
 function whyRemoved(
@@ -123,13 +125,11 @@ function whyRemoved(
 ): string | undefined {
   const index = founders.indexOf(node) + 1
   if (index === 0) return undefined
-  const lists = folders.flatMap(memberListIn)
-  const isReplaced = lists.some(({ members }) =>
-    members.some((it) => it.index !== index && it.peer === node.peer),
-  )
-  const without = lists.find(({ members }) => members.every((it) => it.index !== index))
-  if (isReplaced || without === undefined) return undefined
-  return `not asked, because ${without.file} says that ${node.name} was removed. If that folder is of an earlier cluster, move it away or say --admin`
+  // The others may be of a cluster that was lost, whose backup this one is to get.
+  const [newest] = folders.flatMap(memberListIn).toSorted((a, b) => b.writtenMs - a.writtenMs)
+  if (newest === undefined) return undefined
+  if (newest.members.some((it) => it.index === index || it.peer === node.peer)) return undefined
+  return `not asked, because ${newest.file} says that ${node.name} was removed. If that folder is of an earlier cluster, move it away or say --admin`
 }
 
 /**
