@@ -58,6 +58,7 @@ const versions = [
   '0.3.40',
   '0.3.41',
   '0.3.42',
+  '0.3.43',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
