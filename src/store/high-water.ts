@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { readFileSync, rmSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { assert } from '../assert.ts'
@@ -205,7 +205,9 @@ async function raiseCeiling(disk: Disk, least: Term): Promise<void> {
 }
 
 function forgetCopy(store: string): null {
-  rmSync(join(store, besideRows))
+  const path = join(store, besideRows)
+  if (!existsSync(path)) return null
+  rmSync(path)
   syncPath(store)
   return null
 }

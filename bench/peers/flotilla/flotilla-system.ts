@@ -9,9 +9,6 @@ export interface FlotillaVariant {
   readonly isTls?: boolean
 }
 
-/** More than any measurement has connections: how a publisher joins must not be how a subscriber of the same user does. */
-const mostUsers = 20_000
-
 /**
  * Flotilla as `npm run bench -- publish` starts it: real processes without rate limits, and one group
  * topic. `build`: another checkout, whose server it is; a row of its own. `runtime`: the Node that runs the servers. `isTls`: clients and nodes talk by
@@ -27,9 +24,10 @@ export function flotillaSystem({ build, runtime, isTls = false }: FlotillaVarian
       const own = { config: undefined, dir: undefined, tmp: folder, keep: false }
       const target = await openTarget({ ...own, nodes, build, runtime, isTls })
       try {
-        const users = new BenchUsers(target.urls, mostUsers)
+        const users = new BenchUsers(target.urls, Infinity)
         const topic = await users.newTopic(0)
-        // A cluster that serves several rounds has the same users in each: otherwise its group would grow.
+        // Each open connection has a user of its own, because publishers and subscribers join differently. Later rounds have the
+        // same users: otherwise the group would grow.
         let open = 0
         return {
           pids: () => target.pids(),
