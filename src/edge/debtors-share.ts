@@ -6,6 +6,8 @@ const share = {
   least: 50,
   /** It begins here, and again after a pause. */
   first: 100,
+  /** Its start is over here (TCP's slow start threshold). Nodes notice too late that they cannot take a further doubling. */
+  started: 400,
   /** With so much a node has nothing left for others, so it shrinks from here when somebody has to wait. */
   allOfIt: 1_000,
   /** From here on nobody waits. */
@@ -74,9 +76,9 @@ export class DebtorsShare {
 
   #grow(elapsed: number): void {
     const before = this.#msPerS
-    const isStarting = this.#lateMs < mostLateMs
+    const isStarting = this.#lateMs < mostLateMs && before < share.started
     const grown = isStarting
-      ? before * 2 ** (elapsed / stepMs)
+      ? Math.min(share.started, before * 2 ** (elapsed / stepMs))
       : before + (Math.max(growth, before * growthPart) * elapsed) / 1_000
     this.#msPerS = Math.min(share.most, grown)
   }

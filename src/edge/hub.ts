@@ -29,7 +29,7 @@ import { Logins } from './logins.ts'
 import { noteSpeaker } from './lost-signals.ts'
 import type { SpanSlot } from './outgoing-publish.ts'
 import { Pressure } from './pressure.ts'
-import type { Strain } from './pressure.ts'
+import type { PressureDeps, Strain } from './pressure.ts'
 import { Proxies } from './proxies.ts'
 import { Publishes } from './publishes.ts'
 import { Requests } from './requests.ts'
@@ -73,6 +73,7 @@ export class Hub implements Topics {
     longAnswerBytes?: number
     heapRoom?: HeapRoom
     tracing?: SpanSlot
+    queues?: PressureDeps['queues']
     post: Post
     /** The other members. */
     nodes(): Iterable<NodeIndex>

@@ -1,4 +1,5 @@
 import type { NodeIndex } from '../ids/node-index.ts'
+import type { CommitQueues } from '../partition/commit-queues.ts'
 import type { Cancel, Clock, Gauge, Metrics, Timers } from '../ports.ts'
 import { Attention } from './attention.ts'
 
@@ -14,12 +15,22 @@ const heardForMs = 3 * tellEveryMs
 const thereForMs = 1_000
 
 /**
- * What a node says of itself. `isLate`: it has too much to do. `isWaitedFor`: users are there who cause little
- * work.
+ * What a node says of itself. `isLate`: its event loop has too much to do, or its entries stand in a queue.
+ * `isWaitedFor`: users are there who cause little work.
  */
 export interface Strain {
   readonly isLate: boolean
   readonly isWaitedFor: boolean
+}
+
+export interface PressureDeps {
+  readonly clock: Clock
+  readonly timers: Timers
+  readonly metrics: Metrics
+  /** Of the partitions that this node leads. Missing: only its event loop can be late. */
+  readonly queues?: (() => Pick<CommitQueues, 'stands' | 'waited'>) | undefined
+  /** Sends this to all other nodes. `isHeavy`: a user of this node has just caused much work. */
+  readonly tell: (strain: Strain, isHeavy: boolean) => void
 }
 
 interface LightUser {
@@ -34,7 +45,8 @@ interface LightUser {
  */
 export class Pressure {
   readonly #clock: Clock
-  readonly #tell: (strain: Strain, isHeavy: boolean) => void
+  readonly #tell: PressureDeps['tell']
+  readonly #queues: PressureDeps['queues']
   readonly #gauge: Gauge
   readonly #attention: Attention
   readonly #telling: Cancel
@@ -44,19 +56,14 @@ export class Pressure {
   /** Users who cause little work and have sent something: the latest two, because one may turn out to cause much. */
   #latest: LightUser = { payer: '', at: -Infinity }
   #before: LightUser = { payer: '', at: -Infinity }
-  #hadNews = false
+  #told: Strain = { isLate: false, isWaitedFor: false }
   /** A user has caused much work since the others were told last. */
   #wasHeavy = false
 
-  /** `tell` sends this to all other nodes. `isHeavy`: a user of this node has just caused much work. */
-  constructor(deps: {
-    clock: Clock
-    timers: Timers
-    metrics: Metrics
-    tell: (strain: Strain, isHeavy: boolean) => void
-  }) {
+  constructor(deps: PressureDeps) {
     this.#clock = deps.clock
     this.#tell = deps.tell
+    this.#queues = deps.queues
     this.#lookedAt = deps.clock.monotonic()
     this.#gauge = deps.metrics.gauge(
       'work_loop_delay_seconds',
@@ -114,10 +121,10 @@ export class Pressure {
   }
 
   #own(): Strain {
+    const now = this.#clock.monotonic()
     return {
-      isLate: this.#delayMs > lateMs,
-      isWaitedFor:
-        this.#clock.monotonic() - Math.max(this.#latest.at, this.#before.at) < thereForMs,
+      isLate: this.#delayMs > lateMs || this.#queues?.().stands(now) === true,
+      isWaitedFor: now - Math.max(this.#latest.at, this.#before.at) < thereForMs,
     }
   }
 
@@ -129,15 +136,22 @@ export class Pressure {
     this.#delayMs += (delay - this.#delayMs) * weight
     this.#gauge.set(this.#delayMs / 1_000)
     // Nobody needs to know how late this node is while nobody waits.
-    return this.all.isWaitedFor && (delay > lateMs || this.#delayMs > lateMs / 2)
+    if (!this.all.isWaitedFor) return false
+    this.#queues?.().waited(this.#attention.everyMs)
+    // Until the others hear of it, their heavy work goes on growing.
+    if (this.#own().isLate !== this.#told.isLate) this.#tellOthers()
+    return delay > lateMs || this.#delayMs > lateMs / 2
   }
 
   /** Nothing is sent while there is nothing to say. */
   #tellOthers(): void {
     const strain = this.#own()
-    const isNews = strain.isLate || strain.isWaitedFor
-    if (isNews || this.#hadNews || this.#wasHeavy) this.#tell(strain, this.#wasHeavy)
+    if (isNews(strain) || isNews(this.#told) || this.#wasHeavy) this.#tell(strain, this.#wasHeavy)
     this.#wasHeavy = false
-    this.#hadNews = isNews
+    this.#told = strain
   }
+}
+
+function isNews({ isLate, isWaitedFor }: Strain): boolean {
+  return isLate || isWaitedFor
 }

@@ -261,6 +261,7 @@ export class FlotillaNode implements RunningNode {
       presenceGraceMs: this.#config.options['presence-grace-ms'],
       loginLeaseMs: this.#config.options['login-lease-s'] * 1_000,
       longAnswerBytes: this.#deps.shares.sendQueueBytes,
+      queues: () => this.#replicas.queues,
       shrinkCache: (share) => this.#replicas.entities.settle(share),
     })
   }

@@ -2,6 +2,7 @@ import { Gate } from '../backup/gate.ts'
 import { HeapRoom } from '../edge/heap-room.ts'
 import { Hub } from '../edge/hub.ts'
 import { LoginDetour } from '../edge/login-detour.ts'
+import type { PressureDeps } from '../edge/pressure.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { partitionOf } from '../ids/routing-key.ts'
@@ -51,6 +52,8 @@ export interface TopicLayerDeps {
   readonly longAnswerBytes?: number
   /** Missing: it is never full. */
   readonly heap?: Heap
+  /** See PressureDeps. */
+  readonly queues?: PressureDeps['queues']
   /** See HeapRoomDeps. */
   shrinkCache?(share: number): void
 }

@@ -2,6 +2,8 @@ import type { EntityResult } from '../chat/entity.ts'
 import type { Outcome } from '../chat/outcome.ts'
 import { numberFromKey } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
+import { CommitTimes } from './commit-queues.ts'
+import type { CommitQueues } from './commit-queues.ts'
 import { effectBytes } from './effect.ts'
 import type { Effect } from './effect.ts'
 import type { Slot } from './entity-cache.ts'
@@ -119,16 +121,20 @@ export class ReleaseQueue {
   readonly #slice: TimeSlice
   readonly #clock: Clock
   readonly #commits: Histogram
+  readonly #queues: CommitQueues
+  #times: CommitTimes
   #pending: Pending[] = []
   #bytes = 0
   #uncommitted = 0
 
   /** `commits`: how long it takes until a proposal has committed, s. */
-  constructor({ uncommitted, slice }: PartitionMemory, clock: Clock, commits: Histogram) {
+  constructor({ uncommitted, slice, queues }: PartitionMemory, clock: Clock, commits: Histogram) {
     this.#share = uncommitted
     this.#slice = slice
     this.#clock = clock
     this.#commits = commits
+    this.#queues = queues
+    this.#times = new CommitTimes(queues)
   }
 
   /** True if this may not be proposed until some of the rest has committed. */
@@ -183,7 +189,9 @@ export class ReleaseQueue {
     if (found === undefined) return false
     assert(found.term === entry.term, 'PARTITION-4', { pending: found.term, entry: entry.term })
     this.#uncommitted -= found.releases.length
-    this.#commits.observe((this.#clock.monotonic() - found.since) / 1_000)
+    const now = this.#clock.monotonic()
+    this.#commits.observe((now - found.since) / 1_000)
+    this.#times.committed(found.since, now)
     for (let i = 0; i <= at; i++) {
       const earlier = this.#pending[i]
       // A commit in this term proves that this node was the leader until now.
@@ -233,6 +241,7 @@ export class ReleaseQueue {
     const pending = this.#pending
     this.#pending = []
     this.#uncommitted = 0
+    this.#times = new CommitTimes(this.#queues)
     this.#add(-this.#bytes)
     for (const { releases } of pending) refuseAll(releases, why)
   }

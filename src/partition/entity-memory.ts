@@ -2,6 +2,7 @@ import { sometimes } from '../assert.ts'
 import { FairQueue, limits, MemoryShare, TimeSlice } from '../limits.ts'
 import type { Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import { BatchTimer } from './batch-timer.ts'
+import { CommitQueues } from './commit-queues.ts'
 import type { Slot } from './entity-cache.ts'
 
 /** What the partitions of one node share. */
@@ -15,6 +16,7 @@ export interface PartitionMemory {
   /** For evaluations and releases. */
   readonly slice: TimeSlice
   readonly batches: BatchTimer
+  readonly queues: CommitQueues
   /** So many more facts wait in the outboxes; below 0: fewer. */
   readonly countFacts: (more: number) => void
 }
@@ -76,6 +78,7 @@ export function partitionMemory(
     readTime: new ReadTime(),
     slice: new TimeSlice(time),
     batches: new BatchTimer(time.timers),
+    queues: new CommitQueues(metrics),
     entities: new EntityMemory(bounds.entityBytes, metrics),
     uncommitted: new MemoryShare(bounds.uncommittedBytes, gauge),
   }

@@ -97,6 +97,10 @@ export class Replicas {
     return this.#memory.entities
   }
 
+  get queues(): PartitionMemory['queues'] {
+    return this.#memory.queues
+  }
+
   get held(): readonly GroupId[] {
     return [...this.#open.keys()]
   }
