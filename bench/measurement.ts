@@ -37,6 +37,7 @@ const bounds = {
   rest: [0, 600],
   mib: [1, 16_384],
   'large-mib': [1, 16_384],
+  'link-mbit': [0, 100_000],
 } as const satisfies Record<string, readonly [number, number]>
 
 interface CommonArguments {

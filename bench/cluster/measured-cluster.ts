@@ -27,7 +27,7 @@ export interface ClusterWish {
   readonly pinned?: readonly string[]
   /** Clients and nodes talk by TLS. */
   readonly isTls: boolean
-  /** A proxy stands on the way from each node to each other, for `cut`. */
+  /** A proxy stands on the way from each node to each other, for `cut` and `narrow`. */
   readonly withCuts: boolean
 }
 
@@ -129,6 +129,12 @@ export class MeasuredCluster {
     if (this.#links.length === 0) throw new Error('no proxies stand between the nodes')
     for (const { ends, proxy } of this.#links)
       if (ends.includes(node)) proxy.setFault({ kind: 'blackhole' })
+  }
+
+  /** From now on each way between two nodes carries so much at most. */
+  narrow(bytesPerSecond: number): void {
+    if (this.#links.length === 0) throw new Error('no proxies stand between the nodes')
+    for (const { proxy } of this.#links) proxy.setFault({ kind: 'bandwidth', bytesPerSecond })
   }
 
   heal(): void {

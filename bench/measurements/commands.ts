@@ -7,6 +7,7 @@ import type { ChangeKind } from './change.ts'
 import { benchFailover } from './failover.ts'
 import { attackNames } from '../../jepsen-lite/hostile/attacks.ts'
 import type { AttackName } from '../../jepsen-lite/hostile/attacks.ts'
+import { ownCluster } from '../cluster/bench-target.ts'
 import { benchFairness } from './fairness.ts'
 import { benchFanout } from './fanout.ts'
 import { filesCommand } from './files.ts'
@@ -317,8 +318,11 @@ const fairnessCommand = measurement(
       .option('each', { type: 'boolean', default: true, describe: 'each alone, too' })
       .option('rate', number(100, 'publishes a second of each of three users'))
       .option('runs', number(3, 'quiet and attack take turns so often; medians count'))
-      .option('seconds', number(5, 'length of each part')),
+      .option('seconds', number(5, 'length of each part'))
+      .option('link-mbit', number(0, 'what a link between two nodes carries, Mbit/s; 0: no limit')),
   async (target, argv) => {
+    const mbit = value(argv, 'link-mbit')
+    if (mbit > 0) ownCluster(target).narrow((mbit * 1e6) / 8)
     const attacks = argv['attacks'] as AttackName[]
     const settings = {
       attacks,
@@ -359,7 +363,10 @@ const fairnessCommand = measurement(
     }
   },
   // Where users are people (SECURITY.md). The measured ones send 100 a second.
-  () => ({ options: { 'rate-messages-per-user': 200, 'rate-connections-per-address': 2_000 } }),
+  (argv) => ({
+    options: { 'rate-messages-per-user': 200, 'rate-connections-per-address': 2_000 },
+    withCuts: value(argv, 'link-mbit') > 0,
+  }),
 )
 
 export const measurements = [

@@ -26,12 +26,22 @@ export async function campaign(matrix: Matrix, options: CampaignOptions): Promis
   const table = new GrowingMatrix(matrix)
   const before = matrix.cells.map(({ attempts }) => attempts.length)
   const due = indexesOf(matrix, (cell) => isDue(cell, options.again))
-  await runAll(table, due, options.jobs, options)
+  const alone = options.jobs > 1 ? due.filter((index) => isTimed(table.cell(index))) : []
+  const together = due.filter((index) => !alone.includes(index))
+  await runAll(table, together, options.jobs, options)
+  if (alone.length > 0 && !options.over.aborted)
+    options.say(`${alone.length} with attackers: one at a time, because their times are compared`)
+  await runAll(table, alone, 1, options)
   const doubted = indexesOf(table.matrix, (cell, i) => isDoubted(cell, before[i] ?? 0))
   if (doubted.length > 0 && !options.over.aborted)
     options.say(`${doubted.length} unknown: each once more, one at a time`)
   await runAll(table, doubted, 1, options)
   return table.matrix
+}
+
+/** `fairness` compares the parts of a run, and would take the load of another cell for the work of attackers, or for the quiet. */
+function isTimed({ nemeses }: Cell): boolean {
+  return nemeses.includes('hostile')
 }
 
 class GrowingMatrix {

@@ -6,8 +6,8 @@ const share = {
   least: 50,
   /** It begins here, and again after a pause. */
   first: 100,
-  /** Its start is over here (TCP's slow start threshold). Nodes notice too late that they cannot take a further doubling. */
-  started: 400,
+  /** From here on it doubles more slowly, or the work of two doublings would be queued before a node says that it is late. */
+  large: 400,
   /** With so much a node has nothing left for others, so it shrinks from here when somebody has to wait. */
   allOfIt: 1_000,
   /** From here on nobody waits. */
@@ -15,7 +15,9 @@ const share = {
 } as const
 /** At its start it doubles in so many ms. While a node is late it is halved in as many. */
 const stepMs = 200
-/** The start is over when nodes have been late for so long in all, ms. One stall makes a node late for half of that. */
+/** Once it is large it doubles in so many ms. */
+const largeStepMs = 1_000
+/** The start is over when nodes are late while it is large, or have been for so long in all, ms. One stall makes a node late for half of that. */
 const mostLateMs = 500
 /** Afterwards it grows by so much in a second, or by this part of itself. */
 const growth = 50
@@ -25,7 +27,7 @@ const pauseMs = 1_000
 
 /**
  * What a node works for all users in debt together: as much as nobody else has to wait for. It is found as TCP finds its window
- * (RFC 5681): a slow start that doubles, halving under strain, careful growth, and a new start after a pause.
+ * (RFC 5681, 3742): a slow start that doubles, halving under strain, careful growth, and a new start after a pause.
  * All times are monotonic ms.
  */
 export class DebtorsShare {
@@ -63,22 +65,26 @@ export class DebtorsShare {
     else this.#grow(elapsed)
   }
 
+  get #isLarge(): boolean {
+    return this.#msPerS >= share.large
+  }
+
   #restart(): void {
     this.#msPerS = share.first
     this.#lateMs = 0
   }
 
   #shrink(elapsed: number): void {
+    this.#lateMs += this.#isLarge ? mostLateMs : elapsed
     const left = Math.min(this.#msPerS, share.allOfIt) * 0.5 ** (elapsed / stepMs)
     this.#msPerS = Math.max(share.least, left)
-    this.#lateMs += elapsed
   }
 
   #grow(elapsed: number): void {
     const before = this.#msPerS
-    const isStarting = this.#lateMs < mostLateMs && before < share.started
+    const isStarting = this.#lateMs < mostLateMs
     const grown = isStarting
-      ? Math.min(share.started, before * 2 ** (elapsed / stepMs))
+      ? before * 2 ** (elapsed / (this.#isLarge ? largeStepMs : stepMs))
       : before + (Math.max(growth, before * growthPart) * elapsed) / 1_000
     this.#msPerS = Math.min(share.most, grown)
   }

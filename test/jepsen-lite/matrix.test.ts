@@ -145,6 +145,14 @@ describe('a campaign', () => {
     expect(tally(done)).toMatch(/^2 cells: 1 valid, 1 invalid/)
   })
 
+  test('gives each cell with attackers the machine, after the others', async () => {
+    const attacked = (name: string): Cell => ({ ...named(name), nemeses: ['burst', 'hostile'] })
+    const cells = [attacked('a'), attacked('b'), named('c')]
+    const { runs, most } = await go(cells, {}, { jobs: 3 })
+    expect(runs).toEqual(['7-c-processes', '7-a-processes', '7-b-processes'])
+    expect(most).toBe(1)
+  })
+
   test('has as many cells at once as it may', async () => {
     const cells = ['a', 'b', 'c', 'd'].map((name) => named(name))
     expect((await go(cells, {}, { jobs: 3 })).most).toBe(3)

@@ -109,7 +109,9 @@ test('a quiet hour does not let heavy work begin all at once, and yet it soon ha
   time.advance(200)
   expect(heavy.pieces).toBeGreaterThan(6)
   expect(heavy.pieces).toBeLessThan(6 + 5)
-  time.advance(1_000)
+  time.advance(1_200)
+  expect(heavy.pieces).toBeLessThan(6 + 80) // 0.8 cores by now
+  time.advance(2_400)
   expect(heavy.pieces).toBe(5_000)
   debts.charge(anna, 10_000)
   expect(debts.isInDebt(anna)).toBe(false)
@@ -120,7 +122,21 @@ test('one stall does not end the start of heavy work', () => {
   const heavy = work(debts, anna, 5_000)
   time.advance(250)
   pressure.all = { isLate: false, isWaitedFor: true }
+  time.advance(4_000)
+  expect(heavy.pieces).toBe(5_000)
+})
+
+test('a node that is late under a large share ends the start at once', () => {
+  const { time, debts, pressure } = scene()
+  pressure.all = { isLate: false, isWaitedFor: true }
+  const heavy = work(debts, anna, 5_000)
   time.advance(1_400)
+  pressure.all = { isLate: true, isWaitedFor: true }
+  time.advance(20)
+  pressure.all = { isLate: false, isWaitedFor: true }
+  time.advance(4_000)
+  expect(heavy.pieces).toBeLessThan(800)
+  time.advance(2_000)
   expect(heavy.pieces).toBe(5_000)
 })
 
@@ -139,7 +155,7 @@ test('who comes after an attack does not have to live with what the attackers ha
   pressure.all = { isLate: false, isWaitedFor: true }
   time.advance(1_500)
   const heavy = work(debts, ben, 5_000)
-  time.advance(1_200)
+  time.advance(3_800)
   expect(heavy.pieces).toBe(5_000)
 })
 
@@ -264,6 +280,19 @@ test('a node notices short stalls while a user of another one is in debt', () =>
   }
   expect(debts.isInDebt(ben)).toBe(true)
   expect(noticed.slice(2)).not.toContain(false)
+})
+
+test('the others hear at the next look that a queue stands, and that it is gone', () => {
+  const time = new VirtualTime()
+  const told: boolean[] = []
+  let stands = false
+  const queues = () => ({ stands: () => stands, waited() {} })
+  const tell = ({ isLate }: Strain): void => void told.push(isLate)
+  const node = new Pressure({ clock: time, timers: time, metrics: noMetrics, queues, tell })
+  node.light(anna, time.monotonic())
+  node.heavy(ben, time.monotonic())
+  for (stands of [true, true, false, false]) time.advance(20)
+  expect(told).toEqual([true, false])
 })
 
 test('nodes tell each other, and what a dead node said is forgotten', () => {
