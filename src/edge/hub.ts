@@ -11,7 +11,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits, MemoryShare } from '../limits.ts'
 import type { OutboxMessage } from '../chat/outcome.ts'
-import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
+import type { Clock, Logger, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import type { Attachment } from './attachment.ts'
 import { KeptPages } from './kept-pages.ts'
@@ -63,25 +63,23 @@ export class Hub implements Topics {
   readonly #groupCounts: GroupCounts
   readonly inspection: Inspection
 
-  constructor(deps: {
-    self: NodeIndex
-    bootId: number
-    partitions: number
-    /** See Logins. */
-    loginLeaseMs: number
-    /** See Answering. Pages that wait for their turn have half as much, and so have backlogs. */
-    longAnswerBytes?: number
-    heapRoom?: HeapRoom
-    tracing?: SpanSlot
-    queues?: PressureDeps['queues']
-    post: Post
-    /** The other members. */
-    nodes(): Iterable<NodeIndex>
-    clock: Clock
-    timers: Timers
-    logger: Logger
-    metrics: Metrics
-  }) {
+  constructor(
+    deps: Omit<PressureDeps, 'tell'> & {
+      self: NodeIndex
+      bootId: number
+      partitions: number
+      /** See Logins. */
+      loginLeaseMs: number
+      /** See Answering. Pages that wait for their turn have half as much, and so have backlogs. */
+      longAnswerBytes?: number
+      heapRoom?: HeapRoom
+      tracing?: SpanSlot
+      post: Post
+      /** The other members. */
+      nodes(): Iterable<NodeIndex>
+      logger: Logger
+    },
+  ) {
     this.#self = deps.self
     this.#count = deps.partitions
     this.#clock = deps.clock

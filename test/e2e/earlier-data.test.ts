@@ -59,6 +59,7 @@ const versions = [
   '0.3.41',
   '0.3.42',
   '0.3.43',
+  '0.3.44',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
