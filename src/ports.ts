@@ -104,6 +104,19 @@ export const noMetrics: Metrics = {
   histogram: () => ({ observe() {} }),
 }
 
+/** Hears how long things take on one way: the entries of a partition until they commit, or the pings of a link. */
+export interface QueueWatch {
+  /** What began at `since` has ended `now`, monotonic ms. `bytes`: what was on the way with it. */
+  ended(since: number, now: number, bytes: number): void
+}
+
+export interface Queues {
+  /** Ask again when the way has become another: for each term, and each connection. */
+  watch(): QueueWatch
+}
+
+export const noQueues: Queues = { watch: () => ({ ended() {} }) }
+
 /** A certificate with its private key, PEM. */
 export interface TlsCredentials {
   /** The node's certificate, then those that lead to the authority. */

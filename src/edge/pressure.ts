@@ -1,7 +1,7 @@
 import type { NodeIndex } from '../ids/node-index.ts'
-import type { CommitQueues } from '../partition/commit-queues.ts'
 import type { Cancel, Clock, Gauge, Metrics, Timers } from '../ports.ts'
 import { Attention } from './attention.ts'
+import type { StandingQueues } from './standing-queues.ts'
 
 /** The weight of one look in the mean: that of the latest 200 ms counts. */
 const weight = 1 / 10
@@ -15,7 +15,7 @@ const heardForMs = 3 * tellEveryMs
 const thereForMs = 1_000
 
 /**
- * What a node says of itself. `isLate`: its event loop has too much to do, or its entries stand in a queue.
+ * What a node says of itself. `isLate`: its event loop has too much to do, or what it sends stands in a queue.
  * `isWaitedFor`: users are there who cause little work.
  */
 export interface Strain {
@@ -27,8 +27,8 @@ export interface PressureDeps {
   readonly clock: Clock
   readonly timers: Timers
   readonly metrics: Metrics
-  /** Of the partitions that this node leads. Missing: only its event loop can be late. */
-  readonly queues?: (() => Pick<CommitQueues, 'stands' | 'waited'>) | undefined
+  /** Missing: only the event loop can be late. */
+  readonly queues?: Pick<StandingQueues, 'stands' | 'waited'> | undefined
   /** Sends this to all other nodes. `isHeavy`: a user of this node has just caused much work. */
   readonly tell: (strain: Strain, isHeavy: boolean) => void
 }
@@ -123,7 +123,7 @@ export class Pressure {
   #own(): Strain {
     const now = this.#clock.monotonic()
     return {
-      isLate: this.#delayMs > lateMs || this.#queues?.().stands(now) === true,
+      isLate: this.#delayMs > lateMs || this.#queues?.stands(now) === true,
       isWaitedFor: now - Math.max(this.#latest.at, this.#before.at) < thereForMs,
     }
   }
@@ -137,7 +137,7 @@ export class Pressure {
     this.#gauge.set(this.#delayMs / 1_000)
     // Nobody needs to know how late this node is while nobody waits.
     if (!this.all.isWaitedFor) return false
-    this.#queues?.().waited(this.#attention.everyMs)
+    this.#queues?.waited(this.#attention.everyMs)
     // Until the others hear of it, their heavy work goes on growing.
     if (this.#own().isLate !== this.#told.isLate) this.#tellOthers()
     return delay > lateMs || this.#delayMs > lateMs / 2

@@ -1,3 +1,4 @@
+import { StandingQueues } from '../edge/standing-queues.ts'
 import { mayWait } from '../edge/may-wait.ts'
 import { Files } from '../files/files.ts'
 import { checkKeeper, filesOf } from './file-side.ts'
@@ -117,10 +118,11 @@ export class FlotillaNode implements RunningNode {
     this.#meta = meta
     this.#metaLink = metaLink
     this.#router = new MessageRouter(deps.metrics)
-    this.#peers = this.#makePeers(opened)
+    const queues = new StandingQueues(deps.metrics)
+    this.#peers = this.#makePeers(opened, queues)
     metaLink.connect(meta, (to, m) => this.#peers.post(to, m))
     this.#groups = this.#makeGroups()
-    this.#topics = this.#makeTopics(opened.partitions)
+    this.#topics = this.#makeTopics(opened.partitions, queues)
     const { hub, owner, overhearers } = this.#topics
     this.debts = hub.debts
     this.#deliveries = deliverySideOf({ ...opened, config, node: deps, hub, owner, overhearers })
@@ -134,6 +136,7 @@ export class FlotillaNode implements RunningNode {
       deliveries: this.#deliveries.options,
       limits: chatLimits(config, deps.shares.entityBytes),
       memory: deps.shares,
+      queues,
       onFatal: (error: Error) => deps.fatal(error),
     })
     this.#cluster = new ClusterSide({
@@ -195,7 +198,7 @@ export class FlotillaNode implements RunningNode {
     return this.#closing
   }
 
-  #makePeers({ isNewcomer }: Opened): Peers {
+  #makePeers({ isNewcomer }: Opened, queues: StandingQueues): Peers {
     const { clock, timers, random, logger, metrics, secrets } = this.#deps
     const onFatal = (error: Error): void => this.#deps.fatal(error)
     return new Peers({
@@ -211,6 +214,7 @@ export class FlotillaNode implements RunningNode {
       logger: logger.child({ room: 'peer' }),
       metrics,
       times: this.#time,
+      queues,
       log: new OwnLog(this.identity.bootId, this.#config.self.data, {
         log: this.#log,
         logger,
@@ -245,7 +249,7 @@ export class FlotillaNode implements RunningNode {
     })
   }
 
-  #makeTopics(partitions: number): TopicLayer {
+  #makeTopics(partitions: number, queues: StandingQueues): TopicLayer {
     return new TopicLayer({
       ...this.#deps,
       self: this.identity.index,
@@ -261,7 +265,7 @@ export class FlotillaNode implements RunningNode {
       presenceGraceMs: this.#config.options['presence-grace-ms'],
       loginLeaseMs: this.#config.options['login-lease-s'] * 1_000,
       longAnswerBytes: this.#deps.shares.sendQueueBytes,
-      queues: () => this.#replicas.queues,
+      queues,
       shrinkCache: (share) => this.#replicas.entities.settle(share),
     })
   }

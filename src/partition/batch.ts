@@ -2,8 +2,6 @@ import type { EntityResult } from '../chat/entity.ts'
 import type { Outcome } from '../chat/outcome.ts'
 import { numberFromKey } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
-import { CommitTimes } from './commit-queues.ts'
-import type { CommitQueues } from './commit-queues.ts'
 import { effectBytes } from './effect.ts'
 import type { Effect } from './effect.ts'
 import type { Slot } from './entity-cache.ts'
@@ -14,7 +12,7 @@ import { dueRow, rowKey, stopRow } from './rows.ts'
 import { assert } from '../assert.ts'
 import { limits } from '../limits.ts'
 import type { MemoryShare, TimeSlice } from '../limits.ts'
-import type { Clock, Histogram } from '../ports.ts'
+import type { Clock, Histogram, Queues, QueueWatch } from '../ports.ts'
 import type { Entry, Index, Term } from '../raft/entry.ts'
 
 /** One evaluation that waits for its release. */
@@ -121,8 +119,8 @@ export class ReleaseQueue {
   readonly #slice: TimeSlice
   readonly #clock: Clock
   readonly #commits: Histogram
-  readonly #queues: CommitQueues
-  #times: CommitTimes
+  readonly #queues: Queues
+  #watch: QueueWatch
   #pending: Pending[] = []
   #bytes = 0
   #uncommitted = 0
@@ -134,7 +132,7 @@ export class ReleaseQueue {
     this.#clock = clock
     this.#commits = commits
     this.#queues = queues
-    this.#times = new CommitTimes(queues)
+    this.#watch = queues.watch()
   }
 
   /** True if this may not be proposed until some of the rest has committed. */
@@ -191,7 +189,7 @@ export class ReleaseQueue {
     this.#uncommitted -= found.releases.length
     const now = this.#clock.monotonic()
     this.#commits.observe((now - found.since) / 1_000)
-    this.#times.committed(found.since, now)
+    this.#watch.ended(found.since, now, this.#share.bytes) // all partitions share the disks
     for (let i = 0; i <= at; i++) {
       const earlier = this.#pending[i]
       // A commit in this term proves that this node was the leader until now.
@@ -241,7 +239,7 @@ export class ReleaseQueue {
     const pending = this.#pending
     this.#pending = []
     this.#uncommitted = 0
-    this.#times = new CommitTimes(this.#queues)
+    this.#watch = this.#queues.watch()
     this.#add(-this.#bytes)
     for (const { releases } of pending) refuseAll(releases, why)
   }

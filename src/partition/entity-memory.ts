@@ -1,8 +1,8 @@
 import { sometimes } from '../assert.ts'
 import { FairQueue, limits, MemoryShare, TimeSlice } from '../limits.ts'
-import type { Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
+import { noQueues } from '../ports.ts'
+import type { Clock, Counter, Gauge, Metrics, Queues, Timers } from '../ports.ts'
 import { BatchTimer } from './batch-timer.ts'
-import { CommitQueues } from './commit-queues.ts'
 import type { Slot } from './entity-cache.ts'
 
 /** What the partitions of one node share. */
@@ -16,7 +16,7 @@ export interface PartitionMemory {
   /** For evaluations and releases. */
   readonly slice: TimeSlice
   readonly batches: BatchTimer
-  readonly queues: CommitQueues
+  readonly queues: Queues
   /** So many more facts wait in the outboxes; below 0: fewer. */
   readonly countFacts: (more: number) => void
 }
@@ -57,7 +57,7 @@ export interface PartitionMemoryBounds {
 export function partitionMemory(
   bounds: PartitionMemoryBounds,
   metrics: Metrics,
-  time: { readonly clock: Clock; readonly timers: Timers },
+  deps: { readonly clock: Clock; readonly timers: Timers; readonly queues?: Queues },
 ): PartitionMemory {
   const gauge = metrics.gauge(
     'partition_uncommitted_bytes',
@@ -76,9 +76,9 @@ export function partitionMemory(
     countFacts: (more) => outboxes.set((facts += more)),
     loads: new FairQueue(maxLoads, waiting),
     readTime: new ReadTime(),
-    slice: new TimeSlice(time),
-    batches: new BatchTimer(time.timers),
-    queues: new CommitQueues(metrics),
+    slice: new TimeSlice(deps),
+    batches: new BatchTimer(deps.timers),
+    queues: deps.queues ?? noQueues,
     entities: new EntityMemory(bounds.entityBytes, metrics),
     uncommitted: new MemoryShare(bounds.uncommittedBytes, gauge),
   }

@@ -58,6 +58,11 @@ export class FrameSocket {
     return this.#socket.writableLength + this.#writer.bytes
   }
 
+  /** Bytes that the next flush writes. */
+  get postedBytes(): number {
+    return this.#writer.bytes
+  }
+
   get isPlain(): boolean {
     return !(this.#socket instanceof TLSSocket)
   }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { sometimes } from '../assert.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
-import type { Cancel, Clock, Random, Timers } from '../ports.ts'
+import type { Cancel, Clock, Queues, Random, Timers } from '../ports.ts'
 import { afterLookup } from '../tcp/name-lookups.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
@@ -18,6 +18,7 @@ import type { PeerAddress, PeerIdentity } from './identity.ts'
 import type { TimeExchange } from './cluster-clock.ts'
 import type { LinkReport } from './link-report.ts'
 import type { PeerSettings } from './peer-settings.ts'
+import { QueueProbe } from './queue-probe.ts'
 import { RoundTrips } from './round-trips.ts'
 import type { Transport } from './transport.ts'
 import { isLogReach, type LogReach } from './witness.ts'
@@ -35,6 +36,8 @@ export interface LinkDeps {
   readonly lastBulk: { at: number }
   /** Compares wall clocks: each pong has the time of the node that answers. */
   readonly times: TimeExchange | undefined
+  /** Missing: nobody hears how long messages wait on the links. */
+  readonly queues?: Queues | undefined
   /** A node that knows the secret refused this one for good. */
   expelled(reason: Expulsion, by: string): void
 }
@@ -70,6 +73,8 @@ export class PeerLink {
   #lastTick = 0
   #lastPing = 0
   #roundTrips: RoundTrips
+  /** Of the connection that is up. Null if nobody hears of its queue. */
+  #probe: QueueProbe | null = null
   #whyLost: string | undefined
   /** How far the log of the peer had come at its last pong. It outlives connections. */
   #witnessed: LogReach | null = null
@@ -167,6 +172,10 @@ export class PeerLink {
       this.#deps.report.overflow(this.target, socket.waitingBytes)
       socket.close('queue over its bound')
       return
+    }
+    if (this.#probe?.wrote(socket.postedBytes) === true) {
+      const now = this.#deps.clock.monotonic()
+      if (this.#probe.begins(now)) socket.post([peerKinds.ping, now])
     }
     socket.flush()
   }
@@ -267,6 +276,8 @@ export class PeerLink {
     this.#lastHeard = this.#deps.clock.monotonic()
     this.#lastTick = this.#lastHeard
     this.#lastTrial = this.#lastHeard
+    const { queues } = this.#deps
+    this.#probe = queues === undefined ? null : new QueueProbe(queues.watch())
     this.#peer = step.peer
     this.#events.up(step.peer)
     this.ping()
@@ -282,6 +293,7 @@ export class PeerLink {
     const asked = message[1]
     // A pong without a question is a sign of life: the peer is receiving bytes.
     if (typeof asked !== 'number' || asked <= 0 || asked > now) return
+    if (this.#probe?.answered(asked, now) === true) return
     const took = now - asked
     const isQuiet = this.#deps.lastBulk.at < asked
     if (this.#roundTrips.add(took, isQuiet)) this.#deps.report.slow(this.target, took)

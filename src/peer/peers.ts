@@ -1,7 +1,7 @@
 import type { AddressInfo, Server } from 'node:net'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { afterLull } from '../ports.ts'
-import type { Cancel, Clock, Gauge, Logger, Metrics, Random, Timers } from '../ports.ts'
+import type { Cancel, Gauge, Logger, Metrics } from '../ports.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { BulkTable } from './bulk-table.ts'
 import type { BulkWriter } from './bulk-writer.ts'
@@ -47,7 +47,7 @@ export interface PeerHandlers {
   expelled?(reason: Expulsion, by: string): void
 }
 
-export interface PeersOptions {
+export interface PeersOptions extends Pick<LinkDeps, 'timers' | 'clock' | 'random' | 'queues'> {
   readonly self: PeerSelf
   /** Keys that prove a member, newest first. Call `doubtNewcomers` after one has ended. */
   readonly secrets: () => readonly Uint8Array[]
@@ -57,9 +57,6 @@ export interface PeersOptions {
   readonly isRemoved?: (node: NodeIndex) => boolean
   /** True for a node that may have joined since this one last heard of the members. If missing, none has. */
   readonly mayHaveJoined?: (node: NodeIndex) => boolean
-  readonly timers: Timers
-  readonly clock: Clock
-  readonly random: Random
   readonly logger: Logger
   readonly metrics: Metrics
   readonly handlers: PeerHandlers
@@ -133,6 +130,7 @@ export class Peers {
       report: new LinkReport(logger, metrics, clock),
       lastBulk: { at: 0 },
       times: options.times,
+      queues: options.queues,
       expelled: (reason, by) => handlers.expelled?.(reason, by),
     }
     this.#bulks = new BulkTable(this.#deps, metrics, handlers.bulk?.bind(handlers))

@@ -18,7 +18,7 @@ import { Partition } from '../partition/partition.ts'
 import { PartitionRows } from '../partition/partition-rows.ts'
 import { RestoreMarks } from '../partition/restore-marks.ts'
 import { readAhead } from '../partition/rewind.ts'
-import type { Cancel, Clock, Logger, Metrics, Timers } from '../ports.ts'
+import type { Cancel, Clock, Logger, Metrics, Queues, Timers } from '../ports.ts'
 import { partitionsOf } from '../ring/table.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
@@ -95,10 +95,6 @@ export class Replicas {
 
   get entities(): PartitionMemory['entities'] {
     return this.#memory.entities
-  }
-
-  get queues(): PartitionMemory['queues'] {
-    return this.#memory.queues
   }
 
   get held(): readonly GroupId[] {
@@ -235,6 +231,7 @@ export interface ReplicaDeps {
   readonly owner: TopicOwner
   readonly limits: ChatLimits
   readonly memory: PartitionMemoryBounds
+  readonly queues?: Queues
   /** Null: partitions keep no deliveries. */
   readonly deliveries: DeliveryOptions | null
   readonly timers: Timers

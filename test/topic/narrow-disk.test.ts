@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { Pressure } from '../../src/edge/pressure.ts'
 import type { Strain } from '../../src/edge/pressure.ts'
+import { StandingQueues } from '../../src/edge/standing-queues.ts'
 import { requestWork, WorkDebts } from '../../src/edge/work-debts.ts'
-import { CommitQueues, CommitTimes } from '../../src/partition/commit-queues.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
@@ -16,20 +16,22 @@ const longInFlight = 32
 function cluster(bytesPerMs: number, latencyMs: number) {
   const time = new VirtualTime()
   const deps = { clock: time, timers: time, metrics: noMetrics }
-  const queues = new CommitQueues(noMetrics)
-  const times = new CommitTimes(queues)
+  const queues = new StandingQueues(noMetrics)
+  const watch = queues.watch()
   const tellEdge = (strain: Strain, isHeavy: boolean): void => edge.heard(1, strain, isHeavy)
-  const owner = new Pressure({ ...deps, queues: () => queues, tell: tellEdge })
+  const owner = new Pressure({ ...deps, queues, tell: tellEdge })
   const edge = new Pressure({ ...deps, tell: (...told) => owner.heard(2, ...told) })
   const debts = new WorkDebts({ ...deps, pressure: edge })
   const way = { latencyMs }
-  let freeAt = 0
+  let [freeAt, uncommitted] = [0, 0]
   const publish = (user: string, bytes: number, then: (tookMs: number) => void): void => {
     const since = time.monotonic()
     debts.charge(user, requestWork(bytes))
+    uncommitted += bytes
     freeAt = Math.max(freeAt, since) + bytes / bytesPerMs
     time.after(freeAt - since + way.latencyMs, () => {
-      times.committed(since, time.monotonic())
+      watch.ended(since, time.monotonic(), uncommitted)
+      uncommitted -= bytes
       then(time.monotonic() - since)
     })
   }

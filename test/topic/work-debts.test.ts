@@ -286,7 +286,7 @@ test('the others hear at the next look that a queue stands, and that it is gone'
   const time = new VirtualTime()
   const told: boolean[] = []
   let stands = false
-  const queues = () => ({ stands: () => stands, waited() {} })
+  const queues = { stands: () => stands, waited() {} }
   const tell = ({ isLate }: Strain): void => void told.push(isLate)
   const node = new Pressure({ clock: time, timers: time, metrics: noMetrics, queues, tell })
   node.light(anna, time.monotonic())
