@@ -56,7 +56,7 @@ export class Pressure {
   /** Users who cause little work and have sent something: the latest two, because one may turn out to cause much. */
   #latest: LightUser = { payer: '', at: -Infinity }
   #before: LightUser = { payer: '', at: -Infinity }
-  #told: Strain = { isLate: false, isWaitedFor: false }
+  #sent: Strain = { isLate: false, isWaitedFor: false }
   /** A user has caused much work since the others were told last. */
   #wasHeavy = false
 
@@ -139,16 +139,16 @@ export class Pressure {
     if (!this.all.isWaitedFor) return false
     this.#queues?.waited(this.#attention.everyMs)
     // Until the others hear of it, their heavy work goes on growing.
-    if (this.#own().isLate !== this.#told.isLate) this.#tellOthers()
+    if (this.#own().isLate !== this.#sent.isLate) this.#tellOthers()
     return delay > lateMs || this.#delayMs > lateMs / 2
   }
 
   /** Nothing is sent while there is nothing to say. */
   #tellOthers(): void {
     const strain = this.#own()
-    if (isNews(strain) || isNews(this.#told) || this.#wasHeavy) this.#tell(strain, this.#wasHeavy)
+    if (isNews(strain) || isNews(this.#sent) || this.#wasHeavy) this.#tell(strain, this.#wasHeavy)
     this.#wasHeavy = false
-    this.#told = strain
+    this.#sent = strain
   }
 }
 
