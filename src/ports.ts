@@ -110,9 +110,11 @@ export interface QueueWatch {
   ended(since: number, now: number, bytes: number): void
 }
 
+export type Timed = 'commits' | 'pings'
+
 export interface Queues {
   /** Ask again when the way has become another: for each term, and each connection. */
-  watch(): QueueWatch
+  watch(timed: Timed): QueueWatch
 }
 
 export const noQueues: Queues = { watch: () => ({ ended() {} }) }

@@ -137,7 +137,7 @@ export class Pressure {
     this.#gauge.set(this.#delayMs / 1_000)
     // Nobody needs to know how late this node is while nobody waits.
     if (!this.all.isWaitedFor) return false
-    this.#queues?.waited(this.#attention.everyMs)
+    this.#queues?.waited(this.#attention.everyMs, now)
     // Until the others hear of it, their heavy work goes on growing.
     if (this.#own().isLate !== this.#sent.isLate) this.#tellOthers()
     return delay > lateMs || this.#delayMs > lateMs / 2

@@ -132,7 +132,7 @@ export class ReleaseQueue {
     this.#clock = clock
     this.#commits = commits
     this.#queues = queues
-    this.#watch = queues.watch()
+    this.#watch = queues.watch('commits')
   }
 
   /** True if this may not be proposed until some of the rest has committed. */
@@ -239,7 +239,7 @@ export class ReleaseQueue {
     const pending = this.#pending
     this.#pending = []
     this.#uncommitted = 0
-    this.#watch = this.#queues.watch()
+    this.#watch = this.#queues.watch('commits')
     this.#add(-this.#bytes)
     for (const { releases } of pending) refuseAll(releases, why)
   }

@@ -277,7 +277,7 @@ export class PeerLink {
     this.#lastTick = this.#lastHeard
     this.#lastTrial = this.#lastHeard
     const { queues } = this.#deps
-    this.#probe = queues === undefined ? null : new QueueProbe(queues.watch())
+    this.#probe = queues === undefined ? null : new QueueProbe(queues.watch('pings'))
     this.#peer = step.peer
     this.#events.up(step.peer)
     this.ping()

@@ -17,7 +17,7 @@ function cluster(bytesPerMs: number, latencyMs: number) {
   const time = new VirtualTime()
   const deps = { clock: time, timers: time, metrics: noMetrics }
   const queues = new StandingQueues(noMetrics)
-  const watch = queues.watch()
+  const watch = queues.watch('commits')
   const tellEdge = (strain: Strain, isHeavy: boolean): void => edge.heard(1, strain, isHeavy)
   const owner = new Pressure({ ...deps, queues, tell: tellEdge })
   const edge = new Pressure({ ...deps, tell: (...told) => owner.heard(2, ...told) })

@@ -2,14 +2,15 @@ import { describe, expect, test } from 'vitest'
 import { Pressure } from '../../src/edge/pressure.ts'
 import { leastQueuedBytes, StandingQueues } from '../../src/edge/standing-queues.ts'
 import { noMetrics } from '../../src/ports.ts'
+import type { Timed } from '../../src/ports.ts'
 import { Seen } from '../peer/surroundings.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 /** One way with so many `bytes` on it. Its entries follow each other, and `commit` says whether a queue stands after the last. */
-function way(bytes = leastQueuedBytes) {
+function way(bytes = leastQueuedBytes, timed: Timed = 'commits') {
   const seen = new Seen()
   const queues = new StandingQueues(seen)
-  const watch = queues.watch()
+  const watch = queues.watch(timed)
   let now = 1_000
   const commit = (...tookMs: number[]): boolean => {
     for (const ms of tookMs) watch.ended(now, (now += ms), bytes)
@@ -27,7 +28,22 @@ describe('a queue', () => {
     expect(commit(71)).toBe(true)
     expect(rest(99)).toBe(true)
     expect(rest(1)).toBe(false)
-    expect(seen.values.get('work_queued_total')).toBe(1)
+    expect(seen.values.get('work_queued_commits_total')).toBe(1)
+  })
+
+  test.each([
+    [1_700, 1_700],
+    [60_000, 5_000],
+  ])('that takes %i ms to pass stands for %i ms without news', (tookMs, standsMs) => {
+    const { commit, rest } = way()
+    commit(2, tookMs, tookMs)
+    expect([rest(standsMs - 1), rest(1)]).toEqual([true, false])
+  })
+
+  test('on a link has a counter of its own', () => {
+    const { commit, seen } = way(leastQueuedBytes, 'pings')
+    expect(commit(2, 300, 300)).toBe(true)
+    expect(seen.values.get('work_queued_pings_total')).toBe(1)
   })
 
   test.each([
@@ -63,20 +79,21 @@ describe('a queue', () => {
     expect(way().commit(2, ...Array.from({ length: 20_000 }, () => 200))).toBe(true)
   })
 
-  test('that stays although heavy work has given way for 10 s counts as a longer way', () => {
-    const { queues, commit } = way()
-    commit(2)
-    queues.waited(9_999)
-    expect(commit(200, 200)).toBe(true)
-    queues.waited(1)
+  test('that stays although heavy work has given way for 100 s counts as a longer way', () => {
+    const { queues, commit, rest, now } = way()
+    commit(2, 200, 200)
+    queues.waited(99_990, now())
+    expect(commit(200)).toBe(true)
+    queues.waited(10, now())
+    rest(200)
     expect(commit(200)).toBe(false)
     expect(commit(700, 700)).toBe(true)
   })
 
   test('is not judged by commits of long ago', () => {
-    const { queues, commit } = way()
+    const { queues, commit, now } = way()
     commit(2)
-    queues.waited(10_000)
+    queues.waited(10_000, now())
     expect(commit(200, 200)).toBe(false)
   })
 })
