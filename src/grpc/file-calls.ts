@@ -50,6 +50,8 @@ export interface FileAnswer {
   readonly content?: Uint8Array
 }
 
+type Pays = NonNullable<SentFile['pays']>
+
 /** A client hardly reads or sends anything. */
 export class TooSlow extends Error {}
 
@@ -79,12 +81,13 @@ export class FileCalls {
     caller: Caller,
   ): Promise<FileAnswer> {
     const { address } = caller
-    const parts = this.#parts(call, caller)
+    const parts = this.#parts(call, caller.socket)
     const { value: first } = await parts.next()
     const { id = '', auth, meta } = first ?? {}
     const who = await this.#who(auth, caller)
     if (isRefusal(who)) return refused(id, who.error)
-    const body = new ArrivingFile(first, parts)
+    const pays: Pays = (ms) => this.#deps.pays(who.uid, ms)
+    const body = new ArrivingFile(first, parts, pays)
     call.once('cancelled', () => body.destroy())
     const sent: SentFile = {
       body,
@@ -93,7 +96,7 @@ export class FileCalls {
       type: meta?.mime_type ?? '',
       // Node's client ends its half of a call before it cancels it, so a part looks like a whole file.
       isCancelled: () => call.cancelled,
-      pays: (ms) => this.#deps.pays(address, ms),
+      pays,
     }
     const take = () => this.#files.uploads.takeFor(who, sent)
     const kept = (await this.#deps.withFile(address, take)) ?? 'queue-full'
@@ -141,13 +144,14 @@ export class FileCalls {
     caller: Caller,
   ): AsyncGenerator<FileAnswer> {
     const who = await this.#who(auth, caller)
-    const found = isRefusal(who) ? who.error : await this.#files.downloads.find(uri)
+    if (isRefusal(who)) return yield refused(id, who.error)
+    const found = await this.#files.downloads.find(uri)
     if (typeof found === 'string') return yield refused(id, found)
     const [name = ''] = uri.split('/').slice(-1)
     const meta = metaOf(name, found)
     if (known === found.etag) return yield { id, code: 304, text: 'not modified', meta }
     if (found.size === 0) yield { id, ...ok, meta }
-    for await (const chunk of found.chunks((ms) => this.#deps.pays(caller.address, ms))) {
+    for await (const chunk of found.chunks((ms) => this.#deps.pays(who.uid, ms))) {
       for (let at = 0; at < chunk.length; at += pieceBytes) {
         yield { id, ...ok, meta, content: chunk.subarray(at, at + pieceBytes) }
       }
@@ -160,7 +164,7 @@ export class FileCalls {
     const who = await this.#deps.who({ scheme, secret }, caller.address)
     if (isRefusal(who)) return who
     // First this: until it is proven, a call has a place, and brings only one message.
-    await this.#deps.pays(caller.address, work.httpRequest)
+    await this.#deps.pays(who.uid, work.httpRequest)
     caller.proven()
     return who
   }
@@ -168,7 +172,7 @@ export class FileCalls {
   /** What the client sends. Throws if it has broken off, or hardly sends anything. */
   async *#parts(
     call: ServerReadableStream<UploadPart, FileAnswer>,
-    { address, socket }: Caller,
+    socket: Socket,
   ): AsyncGenerator<UploadPart, undefined> {
     const parts = call[Symbol.asyncIterator]() as AsyncIterator<UploadPart>
     for (;;) {
@@ -176,7 +180,6 @@ export class FileCalls {
       const { done, value } = await this.#whileBytesFlow(next, () => socket.bytesRead, call)
       if (done === true) return undefined
       yield value
-      await this.#deps.pays(address, work.request) // besides its bytes: a part may be empty
     }
   }
 
@@ -217,10 +220,16 @@ export class FileCalls {
 /** The content of a file, from the messages that bring it. */
 class ArrivingFile extends Readable {
   readonly #parts: AsyncGenerator<UploadPart, undefined>
+  readonly #pays: Pays
 
-  constructor(first: UploadPart | undefined, rest: AsyncGenerator<UploadPart, undefined>) {
+  constructor(
+    first: UploadPart | undefined,
+    rest: AsyncGenerator<UploadPart, undefined>,
+    pays: Pays,
+  ) {
     super()
     this.#parts = rest
+    this.#pays = pays
     this.on('error', () => {}) // `close` follows
     if (first?.content?.length) this.push(first.content)
   }
@@ -234,6 +243,7 @@ class ArrivingFile extends Readable {
 
   async #next(): Promise<Buffer | null> {
     for (;;) {
+      await this.#pays(work.request) // for the part before, besides its bytes: it may be empty
       const { done, value } = await this.#parts.next()
       if (done === true) return null
       if (value.content?.length) return value.content

@@ -72,7 +72,7 @@ export interface ConnectionServerDeps {
   /** Finds who sends a request that has no session, as for plain HTTP. */
   who(claim: Claim, address: string): Promise<Person | Refusal>
   /** As in HttpCall. */
-  pays(address: string, ms: number): Promise<void> | undefined
+  pays(addressOrUser: string, ms: number): Promise<void> | undefined
   /** As in ConnectionShares. */
   withFile<T>(address: string, use: () => Promise<T>): Promise<T | null>
   /** Counts the messages of which only a part has come, together with those of all other clients. */

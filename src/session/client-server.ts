@@ -363,7 +363,7 @@ export class ClientServer {
       addressBehind: (socket) => this.#entrance.addressBehind(socket),
       isShared: (socket) => this.#entrance.isShared(socket),
       who: (claim, address) => whoClaims(deps, claim, address),
-      pays: (address, ms) => this.#http.pays(address, ms),
+      pays: (addressOrUser, ms) => this.#http.pays(addressOrUser, ms),
       withFile: (address, use) => this.#entrance.shares.withFile(address, use),
       unfinished: this.#unfinished,
       begin: (connection, address) => this.#begin(connection, address, deps),

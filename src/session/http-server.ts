@@ -18,12 +18,14 @@ import { answerPreflight, HttpRoutes } from './http-route.ts'
 import type { HttpCall, HttpRoute } from './http-route.ts'
 import type { FormFields } from './http-who.ts'
 import type { Person } from './check-secret.ts'
+import { isRefusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { AddressGate } from './address-gate.ts'
 import { DownloadPlaces } from './download-places.ts'
 import type { Entrance } from './entrance.ts'
 import { apiKeyOf, isValidApiKey } from './api-key.ts'
 import { httpPayer, meterHttp } from './read-meter.ts'
+import type { HttpMeters } from './read-meter.ts'
 import { hasBody, watchTransfer } from './request-body.ts'
 import { inTurn } from './requests-in-turn.ts'
 import { socketBuffer } from './send-queue.ts'
@@ -86,6 +88,7 @@ export class HttpServer {
   readonly #websockets: WebSocketServer
   readonly #gate: AddressGate
   readonly #routes: HttpRoutes
+  readonly #meters: HttpMeters
   readonly #open = new Set<ClientSocket>()
 
   constructor(deps: HttpServerDeps) {
@@ -103,8 +106,8 @@ export class HttpServer {
     takeUpgrades(this.#server, options.stallMs, (...upgrade) => this.#upgrade(...upgrade))
     this.#server.on('clientError', (error, socket) => this.#broken(error, socket))
     this.#server.on('tlsClientError', () => deps.metrics.tlsFailures.add())
-    const meters = meterHttp(this.#server, deps.entrance, deps.entrance.newConnections.metering)
-    this.#server.prependListener('upgrade', ({ socket }) => meters.stop(socket))
+    this.#meters = meterHttp(this.#server, deps.entrance, deps.entrance.newConnections.metering)
+    this.#server.prependListener('upgrade', ({ socket }) => this.#meters.stop(socket))
     deps.entrance.guard(this.#server)
     this.#websockets = new WebSocketServer(websocketOptions(options))
   }
@@ -160,11 +163,28 @@ export class HttpServer {
       this.#deps.metrics.rateLimited.add()
       return this.#answer(response, 429)
     }
-    const who = (form?: FormFields): Promise<Person | Refusal | null> =>
-      this.#deps.who(request, query, form, address)
     const hasKey = (form?: FormFields): boolean => this.#hasKey(request, query, form)
-    const pays = (ms: number): Promise<void> | undefined => this.pays(address, ms)
-    this.#run(route, { request, response, path, query, address, who, pays, hasKey })
+    const call = { request, response, path, query, address, hasKey }
+    this.#run(route, { ...call, ...this.#senderOf(route, call) })
+  }
+
+  /** One address may be an office or a mobile network. So a user pays for their own files, and holds up no neighbour (P10). */
+  #senderOf(
+    { holdsFile }: HttpRoute,
+    { request, query, address }: Pick<HttpCall, 'request' | 'query' | 'address'>,
+  ): Pick<HttpCall, 'who' | 'pays'> {
+    let payer = address
+    return {
+      pays: (ms) => this.pays(payer, ms),
+      who: async (form) => {
+        const who = await this.#deps.who(request, query, form, address)
+        if (holdsFile !== true || who === null || isRefusal(who)) return who
+        payer = who.uid
+        this.#meters.sentBy(request, who.uid)
+        await this.pays(payer, work.httpRequest) // a small file would be there before its first bill
+        return who
+      },
+    }
   }
 
   /** Each route has places of its own, so that a bucket that hangs does not hold up the chat page. */
@@ -179,10 +199,10 @@ export class HttpServer {
     return { ...route, handle }
   }
 
-  /** As in HttpCall. */
-  pays(address: string, ms: number): Promise<void> | undefined {
-    const payer = httpPayer(address)
-    this.#deps.debts.charge(payer, ms)
+  /** As in HttpCall. `isWaitedFor`: as in WorkDebts. */
+  pays(addressOrUser: string, ms: number, isWaitedFor = true): Promise<void> | undefined {
+    const payer = httpPayer(addressOrUser)
+    this.#deps.debts.charge(payer, ms, isWaitedFor)
     return this.#deps.debts.paid(payer)
   }
 
@@ -195,7 +215,8 @@ export class HttpServer {
       else this.#answer(call.response, 500)
     }
     const serve = async (): Promise<void> => {
-      const isPaid = call.pays(work.httpRequest)
+      // Who waits for a file is not known yet. If the address counted, a user's large file would give way to its own request.
+      const isPaid = this.pays(call.address, work.httpRequest, route.holdsFile !== true)
       if (isPaid !== undefined) await isPaid
       if (route.holdsFile !== true) return route.handle(call)
       const { shares } = this.#deps.entrance

@@ -81,6 +81,8 @@ export class FileWorld {
   pacedBytes = 0
   /** What clients of HTTP were charged. */
   paidMs = 0
+  /** The part of it that came before their user was found. */
+  paidAsStrangerMs = 0
   /** Ahead of the clock, ms. */
   later = 0
   /** Waits of ten minutes and more end at once. */
@@ -117,17 +119,23 @@ export class FileWorld {
       const route = new HttpRoutes(files.routes).find(url.pathname)
       const hasKey = (form?: FormFields): boolean =>
         (request.headers['x-tinode-apikey'] ?? form?.get('apikey')) === 'key'
-      const who = (form?: FormFields): Promise<Person | Refusal | null> => {
+      let isFound = false
+      const who = async (form?: FormFields): Promise<Person | Refusal | null> => {
+        await Promise.resolve()
         const said = request.headers['x-tinode-auth'] ?? form?.get('secret')
-        if (said === 'Token void') return Promise.resolve(refusal('auth-failed'))
+        if (said === 'Token void') return refusal('auth-failed')
         const person: Person = { uid: anna, level: 'auth', login: 'anna', serial: 1 }
-        return Promise.resolve(said === undefined ? null : person)
+        isFound = said !== undefined
+        return isFound ? person : null
       }
       const call = { request, response, path: url.pathname, query: url.searchParams, who, hasKey }
       void route?.handle({
         ...call,
         address: String(request.headers['x-address']),
-        pays: (ms) => void (this.paidMs += ms),
+        pays: (ms): undefined => {
+          this.paidMs += ms
+          if (!isFound) this.paidAsStrangerMs += ms
+        },
       })
     })
     await new Promise<void>((go) => server.listen(0, '127.0.0.1', go))

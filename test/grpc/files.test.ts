@@ -12,6 +12,7 @@ let live: LiveWorld
 let files: FileWorld
 let client: StockGrpcClient
 let auth: object
+let uid: string
 
 beforeAll(async () => {
   files = await FileWorld.of(1)
@@ -27,6 +28,7 @@ beforeAll(async () => {
     scheme: 'basic',
     secret: Buffer.from('ann:secret12'),
   })
+  uid = JSON.parse(params.user)
   auth = { scheme: 'token', secret: JSON.parse(params.token) }
 })
 
@@ -83,9 +85,19 @@ test('P10: a download is charged as by HTTP', async () => {
   const charge = vi.spyOn(WorkDebts.prototype, 'charge')
   onTestFinished(() => charge.mockRestore())
   await client.download({ auth, uri: meta.name })
-  const charged = charge.mock.calls.filter(([payer]) => payer === 'http 127.0.0.1')
+  const charged = charge.mock.calls.filter(([payer]) => payer === `http ${uid}`)
   expect(charged.reduce((sum, [, ms]) => sum + ms, 0)).toBeCloseTo(
     work.httpRequest + 1_000_000 * work.fileByteOut,
+  )
+})
+
+test('P10: the user pays for an upload, and not the address', async () => {
+  const charge = vi.spyOn(WorkDebts.prototype, 'charge')
+  onTestFinished(() => charge.mockRestore())
+  await client.upload(partsOf(randomBytes(1_000_000), {}))
+  const charged = charge.mock.calls.filter(([payer]) => payer === `http ${uid}`)
+  expect(charged.reduce((sum, [, ms]) => sum + ms, 0)).toBeCloseTo(
+    work.httpRequest + 2 * work.request + 1_000_000 * work.fileByteIn,
   )
 })
 
