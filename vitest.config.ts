@@ -45,6 +45,21 @@ const outerRooms = ['bench', 'cli', 'import', 'jepsen-lite', 'node', 'tcp', 'web
     return !signs.some((sign) => sign.test(text))
   })
 
+/**
+ * For the V8 of Node 20; later ones refuse some of these. Tests run most code only briefly, so to optimise it and to collect
+ * garbage took nearly half of their time.
+ */
+const lessCompiling = [
+  '--no-turbo-inlining',
+  '--interrupt-budget=400000',
+  '--no-flush-bytecode',
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=32',
+  '--initial-old-space-size=768',
+]
+/** Only shared workers get the flags: the others fork programs, which would inherit them. */
+const shared = { isolate: false, execArgv: process.version.startsWith('v20.') ? lessCompiling : [] }
+
 /** The source as the faulty build has it (jepsen-lite/planted). */
 const patchedSource = {
   name: 'patched-source',
@@ -73,7 +88,7 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'in memory', include: inMemory, exclude: [withMutants], isolate: false },
+        test: { name: 'in memory', include: inMemory, exclude: [withMutants], ...shared },
       },
       {
         extends: true,
@@ -81,7 +96,7 @@ export default defineConfig({
           name: 'outer rooms',
           include: outerRooms,
           exclude: [withMutants, ...inMemory],
-          isolate: false,
+          ...shared,
           setupFiles: ['test/same-priority.ts'],
         },
       },

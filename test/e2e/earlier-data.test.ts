@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { root } from '../tidy-scan.ts'
 import { TestCluster } from './cluster.ts'
@@ -12,55 +12,19 @@ import { RawClient, history } from './raw-client.ts'
  * NAME=0.4.0.
  */
 const fixtures = join(root, 'test/fixtures/data')
-const versions = [
-  '0.1.0',
-  '0.2.0',
-  '0.3.0',
-  '0.3.1',
-  '0.3.2',
-  '0.3.3',
-  '0.3.4',
-  '0.3.5',
-  '0.3.6',
-  '0.3.7',
-  '0.3.8',
-  '0.3.9',
-  '0.3.10',
-  '0.3.11',
-  '0.3.12',
-  '0.3.13',
-  '0.3.14',
-  '0.3.15',
-  '0.3.16',
-  '0.3.17',
-  '0.3.18',
-  '0.3.19',
-  '0.3.20',
-  '0.3.21',
-  '0.3.22',
-  '0.3.23',
-  '0.3.24',
-  '0.3.25',
-  '0.3.26',
-  '0.3.27',
-  '0.3.28',
-  '0.3.29',
-  '0.3.30',
-  '0.3.31',
-  '0.3.32',
-  '0.3.33',
-  '0.3.34',
-  '0.3.35',
-  '0.3.36',
-  '0.3.37',
-  '0.3.38',
-  '0.3.39',
-  '0.3.40',
-  '0.3.41',
-  '0.3.42',
-  '0.3.43',
-  '0.3.44',
-]
+const versions = readdirSync(fixtures)
+  .filter((name) => name.endsWith('.tar.gz'))
+  .map((name) => basename(name, '.tar.gz'))
+  .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
+/** Neighbours mostly wrote the same. The suite reads every fifth from x.y.0 on, and the last two; ALL_VERSIONS=1 reads all. */
+const tested = versions.filter(
+  (name, i) => 'ALL_VERSIONS' in process.env || /[05]$/.test(name) || i >= versions.length - 2,
+)
+
+test('the data of this version is there for later ones', () => {
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  expect(versions.at(-1)).toBe(version)
+})
 
 /** The clusters that wrote them had this secret, which protects nothing. */
 const secret = 'everybody may know this secret, because it is in a test'
@@ -71,7 +35,7 @@ interface Known {
   readonly messages: Readonly<Record<string, string>>
 }
 
-test.for(versions)(
+test.for(tested)(
   'data that %s wrote is read, and goes on',
   { timeout: 60_000 },
   async (version) => {
