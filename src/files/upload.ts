@@ -163,13 +163,9 @@ export class Uploads {
     const fields = new Map<string, string>()
     let type = ''
     let known: Uploader = null
-    // Before any bytes are read, so that the user pays for all of them.
-    const withoutForm = await call.who()
-    const whoWith = async (form: FormFields): Promise<typeof withoutForm> =>
-      form.has('secret') ? call.who(form) : withoutForm
     const take = async (part: FilePart): Promise<FormFault | null> => {
       type = part.type
-      const said = await whoWith(part.fields)
+      const said = await call.who(part.fields)
       if (said !== null && isRefusal(said)) return said.error
       known = said
       const isEarly = said !== null && declared >= earlyBytes && call.hasKey(part.fields)
@@ -184,7 +180,7 @@ export class Uploads {
     if (fault === 'aborted') return this.#refused.add()
     if (fault !== null) return this.#refuse(call, fault, id)
     if (!call.hasKey(fields)) return this.#refuse(call, 'denied', id)
-    const who = known ?? (await whoWith(fields))
+    const who = known ?? (await call.who(fields))
     if (who !== null && isRefusal(who)) return this.#refuse(call, who.error, id)
     const refused = who === null ? this.#refuseStranger(call, fields, arrival) : null
     if (refused !== null) return this.#refuse(call, refused, id)

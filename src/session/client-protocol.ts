@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import type { SessionId } from '../chat/command.ts'
 import type { Topics } from '../edge/topics.ts'
+import type { UserId } from '../ids/user-id.ts'
 import type { CertificateSource, Clock, Logger, Timers } from '../ports.ts'
 import type { Person } from './check-secret.ts'
 import type { ClientConnection, ConnectionListener } from './connection.ts'
@@ -71,8 +72,8 @@ export interface ConnectionServerDeps {
   isShared(socket: Socket): boolean
   /** Finds who sends a request that has no session, as for plain HTTP. */
   who(claim: Claim, address: string): Promise<Person | Refusal>
-  /** As in HttpCall. */
-  pays(addressOrUser: string, ms: number): Promise<void> | undefined
+  /** As in HttpDebts. */
+  pays(address: string, ms: number, uid: UserId): Promise<void> | undefined
   /** As in ConnectionShares. */
   withFile<T>(address: string, use: () => Promise<T>): Promise<T | null>
   /** Counts the messages of which only a part has come, together with those of all other clients. */

@@ -19,7 +19,7 @@ import { Entrance } from './entrance.ts'
 import { Heartbeat } from './heartbeat.ts'
 import type { HttpRoute } from './http-route.ts'
 import { HttpServer } from './http-server.ts'
-import { whoClaims, whoSends } from './http-who.ts'
+import { tokenUser, whoClaims, whoSends } from './http-who.ts'
 import { admission } from './accounts.ts'
 import { personOf } from './login-providers.ts'
 import type { LoginProviders, ProvedLogin } from './login-providers.ts'
@@ -178,6 +178,7 @@ export class ClientServer {
       places: this.#deps.table.places,
       polled: () => this.#polls.size + this.#translated,
       who: (request, query, form, address) => whoSends(this.#deps, request, query, form, address),
+      tokenUser: (request, query) => tokenUser(this.#deps, request, query),
       ready: () => !this.#isDraining && deps.ready(),
       sessionId: () => minted(() => deps.mint.session(), deps.logger),
       opened: (socket, network, sid, address) => this.#opened(socket, network, sid, address),
@@ -363,7 +364,7 @@ export class ClientServer {
       addressBehind: (socket) => this.#entrance.addressBehind(socket),
       isShared: (socket) => this.#entrance.isShared(socket),
       who: (claim, address) => whoClaims(deps, claim, address),
-      pays: (addressOrUser, ms) => this.#http.pays(addressOrUser, ms),
+      pays: (address, ms, uid) => this.#http.debts.pays(address, ms, uid),
       withFile: (address, use) => this.#entrance.shares.withFile(address, use),
       unfinished: this.#unfinished,
       begin: (connection, address) => this.#begin(connection, address, deps),

@@ -18,8 +18,8 @@ export interface HttpCall {
    */
   who(form?: FormFields): Promise<Person | Refusal | null>
   /**
-   * Charges the address for work that the request causes, ms (edge/work-debts.ts); on a route that `holdsFile`, the user
-   * once `who` has found one. Resolves when the request may cause more; undefined: at once.
+   * Charges the address for work that the request causes, ms (edge/work-debts.ts). Resolves when the
+   * request may cause more; undefined: at once.
    */
   pays(ms: number): Promise<void> | undefined
   /** True if the request has a valid API key. For routes that must read a form first. */

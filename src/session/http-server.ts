@@ -8,24 +8,24 @@ import type { Duplex } from 'node:stream'
 import { WebSocketServer } from 'ws'
 import type { ServerOptions } from 'ws'
 import type { SessionId } from '../chat/command.ts'
+import type { UserId } from '../ids/user-id.ts'
 import type { Shares } from '../limits.ts'
 import type { CertificateSource, Clock, Logger, Timers } from '../ports.ts'
 import { timeText } from '../edge/times.ts'
 import { work } from '../edge/work-debts.ts'
 import type { WorkDebts } from '../edge/work-debts.ts'
 import { BrokenInvariant } from '../assert.ts'
+import { HttpDebts } from './http-debts.ts'
 import { answerPreflight, HttpRoutes } from './http-route.ts'
 import type { HttpCall, HttpRoute } from './http-route.ts'
 import type { FormFields } from './http-who.ts'
 import type { Person } from './check-secret.ts'
-import { isRefusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { AddressGate } from './address-gate.ts'
 import { DownloadPlaces } from './download-places.ts'
 import type { Entrance } from './entrance.ts'
 import { apiKeyOf, isValidApiKey } from './api-key.ts'
 import { httpPayer, meterHttp } from './read-meter.ts'
-import type { HttpMeters } from './read-meter.ts'
 import { hasBody, watchTransfer } from './request-body.ts'
 import { inTurn } from './requests-in-turn.ts'
 import { socketBuffer } from './send-queue.ts'
@@ -63,6 +63,8 @@ export interface HttpServerDeps {
     form: FormFields | undefined,
     address: string,
   ): Promise<Person | Refusal | null>
+  /** Whose token it shows, without a question to anybody. */
+  tokenUser(request: IncomingMessage, query: URLSearchParams): UserId | null
   readonly entrance: Entrance
   readonly debts: WorkDebts
   readonly limits: SharedLimits
@@ -83,17 +85,18 @@ export interface HttpServerDeps {
  * HTTP status, because stock clients only back off after that.
  */
 export class HttpServer {
+  readonly debts: HttpDebts
   readonly #deps: HttpServerDeps
   readonly #server: Server
   readonly #websockets: WebSocketServer
   readonly #gate: AddressGate
   readonly #routes: HttpRoutes
-  readonly #meters: HttpMeters
   readonly #open = new Set<ClientSocket>()
 
   constructor(deps: HttpServerDeps) {
     const { options } = deps
     this.#deps = deps
+    this.debts = new HttpDebts({ ...deps, wentAhead: deps.metrics.filesAhead })
     this.#gate = new AddressGate(options.upgradesPerAddress, 1, deps.limits('connections'))
     this.#routes = new HttpRoutes(deps.routes.map((route) => this.#withPlaces(route)))
     this.#server = serverFor(options, deps.certificate)
@@ -106,8 +109,8 @@ export class HttpServer {
     takeUpgrades(this.#server, options.stallMs, (...upgrade) => this.#upgrade(...upgrade))
     this.#server.on('clientError', (error, socket) => this.#broken(error, socket))
     this.#server.on('tlsClientError', () => deps.metrics.tlsFailures.add())
-    this.#meters = meterHttp(this.#server, deps.entrance, deps.entrance.newConnections.metering)
-    this.#server.prependListener('upgrade', ({ socket }) => this.#meters.stop(socket))
+    const meters = meterHttp(this.#server, deps.entrance, deps.entrance.newConnections.metering)
+    this.#server.prependListener('upgrade', ({ socket }) => meters.stop(socket))
     deps.entrance.guard(this.#server)
     this.#websockets = new WebSocketServer(websocketOptions(options))
   }
@@ -163,28 +166,12 @@ export class HttpServer {
       this.#deps.metrics.rateLimited.add()
       return this.#answer(response, 429)
     }
+    const who = (form?: FormFields): Promise<Person | Refusal | null> =>
+      this.#deps.who(request, query, form, address)
     const hasKey = (form?: FormFields): boolean => this.#hasKey(request, query, form)
-    const call = { request, response, path, query, address, hasKey }
-    this.#run(route, { ...call, ...this.#senderOf(route, call) })
-  }
-
-  /** One address may be an office or a mobile network. So a user pays for their own files, and holds up no neighbour (P10). */
-  #senderOf(
-    { holdsFile }: HttpRoute,
-    { request, query, address }: Pick<HttpCall, 'request' | 'query' | 'address'>,
-  ): Pick<HttpCall, 'who' | 'pays'> {
-    let payer = address
-    return {
-      pays: (ms) => this.pays(payer, ms),
-      who: async (form) => {
-        const who = await this.#deps.who(request, query, form, address)
-        if (holdsFile !== true || who === null || isRefusal(who)) return who
-        payer = who.uid
-        this.#meters.sentBy(request, who.uid)
-        await this.pays(payer, work.httpRequest) // a small file would be there before its first bill
-        return who
-      },
-    }
+    const uid = route.holdsFile === true ? this.#deps.tokenUser(request, query) : null
+    const pays = (ms: number): Promise<void> | undefined => this.debts.pays(address, ms, uid)
+    this.#run(route, { request, response, path, query, address, who, pays, hasKey })
   }
 
   /** Each route has places of its own, so that a bucket that hangs does not hold up the chat page. */
@@ -199,13 +186,6 @@ export class HttpServer {
     return { ...route, handle }
   }
 
-  /** As in HttpCall. `isWaitedFor`: as in WorkDebts. */
-  pays(addressOrUser: string, ms: number, isWaitedFor = true): Promise<void> | undefined {
-    const payer = httpPayer(addressOrUser)
-    this.#deps.debts.charge(payer, ms, isWaitedFor)
-    return this.#deps.debts.paid(payer)
-  }
-
   /** If a route throws, that is a bug here. It costs this request and nothing else. */
   #run(route: HttpRoute, call: HttpCall): void {
     const failed = (error: unknown): void => {
@@ -215,8 +195,7 @@ export class HttpServer {
       else this.#answer(call.response, 500)
     }
     const serve = async (): Promise<void> => {
-      // Who waits for a file is not known yet. If the address counted, a user's large file would give way to its own request.
-      const isPaid = this.pays(call.address, work.httpRequest, route.holdsFile !== true)
+      const isPaid = call.pays(work.httpRequest)
       if (isPaid !== undefined) await isPaid
       if (route.holdsFile !== true) return route.handle(call)
       const { shares } = this.#deps.entrance

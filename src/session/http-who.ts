@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import type { UserId } from '../ids/user-id.ts'
 import { cookieOf } from './api-key.ts'
 import { stillUnproved } from './accounts.ts'
 import { checkSecret } from './check-secret.ts'
@@ -49,6 +50,20 @@ export async function whoClaims(
     return malformed('say Token or Basic, and the base64 of the secret')
   const found = await checkSecret(forRequest(deps), scheme, secret, address)
   return !isRefusal(found) && stillUnproved(deps, found).length > 0 ? unproved : found
+}
+
+/**
+ * The user to whom the token of a request was issued. It may have been revoked since, so this gives no rights. Null without a
+ * token of this cluster outside the body.
+ */
+export function tokenUser(
+  { tokens, clock }: Pick<SessionDeps, 'tokens' | 'clock'>,
+  request: IncomingMessage,
+  query: URLSearchParams,
+): UserId | null {
+  const claim = claimOf(request, query, undefined)
+  const secret = claim?.scheme.toLowerCase() === 'token' ? secretOf(claim.secret) : null
+  return secret === null ? null : (tokens.read(secret, clock.now())?.uid ?? null)
 }
 
 function claimOf(

@@ -3,7 +3,6 @@ import type { Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
 import { work } from '../edge/work-debts.ts'
 import type { WorkDebts } from '../edge/work-debts.ts'
-import type { UserId } from '../ids/user-id.ts'
 import type { Clock, Timers } from '../ports.ts'
 import { holdReading } from '../tcp/hold-reading.ts'
 import type { ConnectionServerDeps } from './client-protocol.ts'
@@ -103,9 +102,9 @@ export class ReadMeter {
   }
 }
 
-/** Who pays for the plain HTTP of an address or a user. Apart from their sessions, so that files hold up no logins and no messages. */
-export function httpPayer(addressOrUser: string): string {
-  return `http ${addressOrUser}`
+/** Who pays for the plain HTTP of an address. Apart from the address itself, so that files hold up no logins. */
+export function httpPayer(address: string): string {
+  return `http ${address}`
 }
 
 type Origins = Pick<ConnectionServerDeps, 'addressOf' | 'isShared'>
@@ -114,8 +113,6 @@ type Origins = Pick<ConnectionServerDeps, 'addressOf' | 'isShared'>
 export interface HttpMeters {
   /** As in ReadMeter. */
   add(socket: Socket, ms: number): void
-  /** This user pays in place of the address, until the connection brings its next request. */
-  sentBy(request: IncomingMessage, uid: UserId): void
   /** From now on this connection pays nothing here. */
   stop(socket: Socket): void
 }
@@ -139,21 +136,14 @@ export function meterHttp(
     const sender = open.get(socket)
     if (sender === undefined) return
     sender.headers = headers
-    sender.uid = null
     // It is served after the read, when those before it have their answers.
     if (response.socket === null) sender.meter.add(work.httpRequest)
   })
-  const sentBy: HttpMeters['sentBy'] = ({ socket, headers }, uid) => {
-    const sender = open.get(socket)
-    if (sender?.headers === headers) sender.uid = uid
-  }
-  return { add: (socket, ms) => open.get(socket)?.meter.add(ms), sentBy, stop }
+  return { add: (socket, ms) => open.get(socket)?.meter.add(ms), stop }
 }
 
 class HttpSender implements Sender {
-  /** Of the latest request. */
   headers: IncomingMessage['headers'] = {}
-  uid: UserId | null = null
   readonly meter: ReadMeter
   readonly stop: () => void
   readonly #socket: Socket
@@ -169,8 +159,7 @@ class HttpSender implements Sender {
   }
 
   get payer(): string {
-    const request = { socket: this.#socket, headers: this.headers }
-    return this.#payerOf(this.uid ?? this.#origins.addressOf(request))
+    return this.#payerOf(this.#origins.addressOf({ socket: this.#socket, headers: this.headers }))
   }
 
   get isShared(): boolean {

@@ -81,8 +81,6 @@ export class FileWorld {
   pacedBytes = 0
   /** What clients of HTTP were charged. */
   paidMs = 0
-  /** The part of it that came before their user was found. */
-  paidAsStrangerMs = 0
   /** Ahead of the clock, ms. */
   later = 0
   /** Waits of ten minutes and more end at once. */
@@ -119,23 +117,17 @@ export class FileWorld {
       const route = new HttpRoutes(files.routes).find(url.pathname)
       const hasKey = (form?: FormFields): boolean =>
         (request.headers['x-tinode-apikey'] ?? form?.get('apikey')) === 'key'
-      let isFound = false
-      const who = async (form?: FormFields): Promise<Person | Refusal | null> => {
-        await Promise.resolve()
+      const who = (form?: FormFields): Promise<Person | Refusal | null> => {
         const said = request.headers['x-tinode-auth'] ?? form?.get('secret')
-        if (said === 'Token void') return refusal('auth-failed')
+        if (said === 'Token void') return Promise.resolve(refusal('auth-failed'))
         const person: Person = { uid: anna, level: 'auth', login: 'anna', serial: 1 }
-        isFound = said !== undefined
-        return isFound ? person : null
+        return Promise.resolve(said === undefined ? null : person)
       }
       const call = { request, response, path: url.pathname, query: url.searchParams, who, hasKey }
       void route?.handle({
         ...call,
         address: String(request.headers['x-address']),
-        pays: (ms): undefined => {
-          this.paidMs += ms
-          if (!isFound) this.paidAsStrangerMs += ms
-        },
+        pays: (ms) => void (this.paidMs += ms),
       })
     })
     await new Promise<void>((go) => server.listen(0, '127.0.0.1', go))

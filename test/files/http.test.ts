@@ -176,14 +176,6 @@ describe('uploads', () => {
     expect(forParts).toBeLessThan(4 * work.formPart)
   })
 
-  test('P10: a user is found before any bytes are charged, or the address would pay for them', async () => {
-    const body = `${start('file')}${'x'.repeat(100_000)}\r\n--b--`
-    const headers = { ...signedIn, 'content-type': 'multipart/form-data; boundary=b' }
-    world.paidAsStrangerMs = 0
-    const answer = await fetch(world.url(1, '/v0/file/u/'), { method: 'POST', headers, body })
-    expect([answer.status, world.paidAsStrangerMs]).toEqual([200, 0])
-  })
-
   test('one address cannot take all places for uploads', async () => {
     await using own = await FileWorld.of(1)
     const from = (address: string): Record<string, string> => ({

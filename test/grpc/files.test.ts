@@ -12,7 +12,6 @@ let live: LiveWorld
 let files: FileWorld
 let client: StockGrpcClient
 let auth: object
-let uid: string
 
 beforeAll(async () => {
   files = await FileWorld.of(1)
@@ -28,7 +27,6 @@ beforeAll(async () => {
     scheme: 'basic',
     secret: Buffer.from('ann:secret12'),
   })
-  uid = JSON.parse(params.user)
   auth = { scheme: 'token', secret: JSON.parse(params.token) }
 })
 
@@ -85,20 +83,23 @@ test('P10: a download is charged as by HTTP', async () => {
   const charge = vi.spyOn(WorkDebts.prototype, 'charge')
   onTestFinished(() => charge.mockRestore())
   await client.download({ auth, uri: meta.name })
-  const charged = charge.mock.calls.filter(([payer]) => payer === `http ${uid}`)
+  const charged = charge.mock.calls.filter(([payer]) => payer === 'http 127.0.0.1')
   expect(charged.reduce((sum, [, ms]) => sum + ms, 0)).toBeCloseTo(
     work.httpRequest + 1_000_000 * work.fileByteOut,
   )
 })
 
-test('P10: the user pays for an upload, and not the address', async () => {
-  const charge = vi.spyOn(WorkDebts.prototype, 'charge')
-  onTestFinished(() => charge.mockRestore())
-  await client.upload(partsOf(randomBytes(1_000_000), {}))
-  const charged = charge.mock.calls.filter(([payer]) => payer === `http ${uid}`)
-  expect(charged.reduce((sum, [, ms]) => sum + ms, 0)).toBeCloseTo(
-    work.httpRequest + 2 * work.request + 1_000_000 * work.fileByteIn,
-  )
+test('P10: a small file does not wait for the debt of its address', async () => {
+  const other = new StockGrpcClient(client)
+  await other.signUp('ben')
+  const ben = { scheme: 'basic', secret: Buffer.from('ben:secret12').toString('base64') }
+  const isInDebt = vi.spyOn(WorkDebts.prototype, 'isInDebt')
+  const paid = vi.spyOn(WorkDebts.prototype, 'paid')
+  onTestFinished(() => [isInDebt, paid].forEach((it) => it.mockRestore()))
+  isInDebt.mockImplementation((payer) => payer === 'http 127.0.0.1')
+  const { meta } = await client.upload(partsOf(randomBytes(60_000), { auth: ben }))
+  expect(await client.download({ auth: ben, uri: meta.name })).toMatchObject([{ code: 200 }])
+  expect(paid).not.toHaveBeenCalledWith('http 127.0.0.1')
 })
 
 test('an upload that breaks off leaves nothing', async () => {

@@ -24,7 +24,7 @@ interface Conversation {
 /** Says what the test wants to hear. */
 export class SetPressure {
   all = { isLate: false, isWaitedFor: false }
-  light(_payer: string): void {}
+  light(): void {}
   heavy(): void {}
 }
 
