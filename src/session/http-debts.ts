@@ -5,8 +5,8 @@ import type { Clock, Counter } from '../ports.ts'
 import { httpPayer } from './read-meter.ts'
 
 /**
- * Work for files that is advanced to each user, ms: 25 pictures, a download of 50 MB or an upload of 6 MB. It comes back at a tenth
- * of a user's free work, so accounts add little to what one address can cause. Above: the user waits with the address.
+ * Work for files that is advanced to each user of an address in debt, ms: some 25 pictures, or an upload of 5 MB. It comes back at a
+ * tenth of a user's free work, so accounts add little to what one address can cause. Above: the user waits with the address.
  */
 const advance = { maxMs: 100, forgottenPerS: 6, maxPayers: 16_384 } as const
 /** A request or a piece takes this much of it at least, ms: whatever goes ahead holds memory and a descriptor. */
@@ -33,12 +33,17 @@ export class HttpDebts {
 
   /** As in HttpCall. `uid`: the user who transfers a file, if there is one. */
   pays(address: string, ms: number, uid: UserId | null): Promise<void> | undefined {
-    const { debts, wentAhead } = this.#deps
+    if (this.goesAhead(address, ms, uid)) return undefined
     const payer = httpPayer(address)
-    const isAdvanced = uid !== null && this.#advances.uncovered(uid, Math.max(ms, leastMs)) === 0
-    // A debt grows only by the work of those who wait for it, or a crowd could make it endless.
-    if (isAdvanced && debts.isInDebt(payer)) wentAhead.add()
-    else debts.charge(payer, ms)
-    return isAdvanced ? undefined : debts.paid(payer)
+    this.#deps.debts.charge(payer, ms)
+    return this.#deps.debts.paid(payer)
+  }
+
+  /** True: the address is in debt, and `ms` were advanced to the user. Do not charge them, or a crowd could make that debt endless. */
+  goesAhead(address: string, ms: number, uid: UserId | null): boolean {
+    if (uid === null || !this.#deps.debts.isInDebt(httpPayer(address))) return false
+    if (this.#advances.uncovered(uid, Math.max(ms, leastMs)) > 0) return false
+    this.#deps.wentAhead.add()
+    return true
   }
 }

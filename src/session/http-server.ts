@@ -26,6 +26,7 @@ import { DownloadPlaces } from './download-places.ts'
 import type { Entrance } from './entrance.ts'
 import { apiKeyOf, isValidApiKey } from './api-key.ts'
 import { httpPayer, meterHttp } from './read-meter.ts'
+import type { HttpMeters } from './read-meter.ts'
 import { hasBody, watchTransfer } from './request-body.ts'
 import { inTurn } from './requests-in-turn.ts'
 import { socketBuffer } from './send-queue.ts'
@@ -91,6 +92,7 @@ export class HttpServer {
   readonly #websockets: WebSocketServer
   readonly #gate: AddressGate
   readonly #routes: HttpRoutes
+  readonly #meters: HttpMeters
   readonly #open = new Set<ClientSocket>()
 
   constructor(deps: HttpServerDeps) {
@@ -109,8 +111,8 @@ export class HttpServer {
     takeUpgrades(this.#server, options.stallMs, (...upgrade) => this.#upgrade(...upgrade))
     this.#server.on('clientError', (error, socket) => this.#broken(error, socket))
     this.#server.on('tlsClientError', () => deps.metrics.tlsFailures.add())
-    const meters = meterHttp(this.#server, deps.entrance, deps.entrance.newConnections.metering)
-    this.#server.prependListener('upgrade', ({ socket }) => meters.stop(socket))
+    this.#meters = meterHttp(this.#server, deps.entrance, deps.entrance.newConnections.metering)
+    this.#server.prependListener('upgrade', ({ socket }) => this.#meters.stop(socket))
     deps.entrance.guard(this.#server)
     this.#websockets = new WebSocketServer(websocketOptions(options))
   }
@@ -170,6 +172,7 @@ export class HttpServer {
       this.#deps.who(request, query, form, address)
     const hasKey = (form?: FormFields): boolean => this.#hasKey(request, query, form)
     const uid = route.holdsFile === true ? this.#deps.tokenUser(request, query) : null
+    if (uid !== null) this.#meters.during(request, (ms) => this.debts.goesAhead(address, ms, uid))
     const pays = (ms: number): Promise<void> | undefined => this.debts.pays(address, ms, uid)
     this.#run(route, { request, response, path, query, address, who, pays, hasKey })
   }

@@ -21,6 +21,8 @@ export interface ReadMeterDeps {
   readonly firstReads?: (socket: Socket, ms: number) => void
 }
 
+type GoesAhead = (ms: number) => boolean
+
 interface Sender {
   readonly payer: string
   /** If given, any other payer is a user. */
@@ -29,6 +31,8 @@ interface Sender {
   readonly isShared?: boolean
   /** As in `holdReading`. */
   readonly isHttp2?: boolean
+  /** True: a bill of `ms` is neither charged nor waited for (http-debts.ts). */
+  readonly goesAhead?: GoesAhead | undefined
 }
 
 /**
@@ -80,13 +84,15 @@ export class ReadMeter {
     this.#unbilledMs += ms
     if (this.#unbilledMs < billMs) return
     const { debts, timers } = this.#deps
-    const { payer, isShared = false, isHttp2 } = this.#sender
-    debts.charge(payer, this.#unbilledMs, false)
+    const { payer, isShared = false, isHttp2, goesAhead } = this.#sender
+    const isAhead = goesAhead?.(this.#unbilledMs) === true
+    if (!isAhead) debts.charge(payer, this.#unbilledMs, false)
     // Also without a debt: Node reads a socket 32 times in a row, and meanwhile nobody would notice that others wait.
     const release = holdReading(this.#socket, isHttp2)
     this.overdraftMs = release === null ? this.overdraftMs + this.#unbilledMs : 0
     this.#unbilledMs = 0
-    if (release !== null) timers.soon(isShared ? release : () => debts.whenPaid(payer, release))
+    if (release !== null)
+      timers.soon(isShared || isAhead ? release : () => debts.whenPaid(payer, release))
   }
 
   #addToFirstReads(ms: number): void {
@@ -113,6 +119,8 @@ type Origins = Pick<ConnectionServerDeps, 'addressOf' | 'isShared'>
 export interface HttpMeters {
   /** As in ReadMeter. */
   add(socket: Socket, ms: number): void
+  /** Is asked about each bill of the request's connection, until that brings the next request. */
+  during(request: IncomingMessage, goesAhead: GoesAhead): void
   /** From now on this connection pays nothing here. */
   stop(socket: Socket): void
 }
@@ -136,14 +144,21 @@ export function meterHttp(
     const sender = open.get(socket)
     if (sender === undefined) return
     sender.headers = headers
+    sender.goesAhead = undefined
     // It is served after the read, when those before it have their answers.
     if (response.socket === null) sender.meter.add(work.httpRequest)
   })
-  return { add: (socket, ms) => open.get(socket)?.meter.add(ms), stop }
+  const during: HttpMeters['during'] = ({ socket, headers }, goesAhead) => {
+    const sender = open.get(socket)
+    if (sender?.headers === headers) sender.goesAhead = goesAhead
+  }
+  return { add: (socket, ms) => open.get(socket)?.meter.add(ms), during, stop }
 }
 
 class HttpSender implements Sender {
+  /** Of the latest request. */
   headers: IncomingMessage['headers'] = {}
+  goesAhead: GoesAhead | undefined
   readonly meter: ReadMeter
   readonly stop: () => void
   readonly #socket: Socket

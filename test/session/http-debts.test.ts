@@ -1,7 +1,10 @@
-import { expect, onTestFinished, test } from 'vitest'
+import { once } from 'node:events'
+import { connect } from 'node:net'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { HttpDebts } from '../../src/session/http-debts.ts'
 import type { HttpRoute } from '../../src/session/http-route.ts'
+import { ReadMeter } from '../../src/session/read-meter.ts'
 import { eventually, TestEdge } from './edge-fixture.ts'
 
 const [ann, ben] = ['usrAnn', 'usrBen'] as [UserId, UserId]
@@ -48,17 +51,18 @@ test('P10: an address without a debt pays for all, so accounts bring it no free 
   expect(seen).toMatchObject({ ahead: 0, chargedMs: 10_000 })
 })
 
+const file: HttpRoute = {
+  path: '/file',
+  methods: ['GET'],
+  needsKey: false,
+  holdsFile: true,
+  handle: async (call) => {
+    await call.pays(1)
+    call.response.end()
+  },
+}
+
 test('P10: only a token of this cluster lets a request go ahead, and only for a file', async () => {
-  const file: HttpRoute = {
-    path: '/file',
-    methods: ['GET'],
-    needsKey: false,
-    holdsFile: true,
-    handle: async (call) => {
-      await call.pays(1)
-      call.response.end()
-    },
-  }
   const edge = await TestEdge.open({}, [file, { ...file, path: '/other', holdsFile: false }])
   onTestFinished(() => edge.edge.close())
   const { debts, pressure } = edge.topics
@@ -81,4 +85,27 @@ test('P10: only a token of this cluster lets a request go ahead, and only for a 
   expect(await get(`/file?auth=token&secret=${encodeURIComponent(token)}`)).toBe(200)
   pressure.all = { isLate: false, isWaitedFor: false }
   expect(await Promise.all(waiting)).toEqual(waiting.map(() => 200))
+})
+
+test("the reads of a user's file go ahead, too, and those of the connection's next request do not", async () => {
+  await using edge = await TestEdge.open({}, [file])
+  const listen = vi.spyOn(ReadMeter.prototype, 'listen')
+  const { debts } = edge.topics
+  const token = edge.token(await edge.user('ann'))
+  await edge.topics.indebt('http 127.0.0.1')
+  const socket = connect(edge.port, '127.0.0.1')
+  onTestFinished(() => {
+    socket.destroy()
+    listen.mockRestore()
+  })
+  const bill = (): void => (listen.mock.contexts[0] as ReadMeter).add(6)
+  for (let n = 0; n < 2; n++) {
+    socket.write(`GET /file HTTP/1.1\r\nhost: x\r\nx-tinode-auth: Token ${token}\r\n\r\n`)
+    await once(socket, 'data')
+    bill()
+  }
+  socket.write('GET /file HTTP/1.1\r\nhost: x\r\n\r\n')
+  await eventually(() => debts.waitingOf('http 127.0.0.1') === 1)
+  bill()
+  await eventually(() => debts.waitingOf('http 127.0.0.1') === 2)
 })
