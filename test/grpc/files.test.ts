@@ -81,7 +81,8 @@ test('what is refused says why, with the codes of HTTP', async () => {
 test('P10: a download is charged as by HTTP', async () => {
   const { meta } = await client.upload(partsOf(randomBytes(1_000_000), {}))
   const charge = vi.spyOn(WorkDebts.prototype, 'charge')
-  onTestFinished(() => charge.mockRestore())
+  const isInDebt = vi.spyOn(WorkDebts.prototype, 'isInDebt').mockReturnValue(false) // whatever the uploads have left
+  onTestFinished(() => [charge, isInDebt].forEach((it) => it.mockRestore()))
   await client.download({ auth, uri: meta.name })
   const charged = charge.mock.calls.filter(([payer]) => payer === 'http 127.0.0.1')
   expect(charged.reduce((sum, [, ms]) => sum + ms, 0)).toBeCloseTo(
