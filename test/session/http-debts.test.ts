@@ -98,12 +98,14 @@ test("the reads of a user's file go ahead, too, and those of the connection's ne
     socket.destroy()
     listen.mockRestore()
   })
+  const charge = vi.spyOn(debts, 'charge')
   const bill = (): void => (listen.mock.contexts[0] as ReadMeter).add(6)
   for (let n = 0; n < 2; n++) {
     socket.write(`GET /file HTTP/1.1\r\nhost: x\r\nx-tinode-auth: Token ${token}\r\n\r\n`)
     await once(socket, 'data')
     bill()
   }
+  expect(charge).not.toHaveBeenCalledWith('http 127.0.0.1', expect.any(Number), false)
   socket.write('GET /file HTTP/1.1\r\nhost: x\r\n\r\n')
   await eventually(() => debts.waitingOf('http 127.0.0.1') === 1)
   bill()
