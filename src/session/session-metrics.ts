@@ -77,10 +77,7 @@ export function sessionMetrics(from: Metrics): SessionMetrics {
       'Connections that did not get through the TLS handshake; also those of clients without TLS.',
     ),
     rateLimited: counter('rate_limited', 'Upgrades and requests refused with 429.'),
-    filesAhead: counter(
-      'files_ahead',
-      'Requests and pieces of files that went ahead of the debt of their address.',
-    ),
+    filesAhead: counter('files_ahead', 'Requests and pieces of files that went ahead of a debt.'),
     framesIn: counter('frames_in', 'Messages of clients.'),
     bytesIn: counter('bytes_in', 'Bytes of messages of clients.'),
     framesOut: counter('frames_out', 'Messages written to clients.'),
