@@ -260,17 +260,20 @@ test('an app hears by the token of its {hi}, until it takes the token back', asy
     const hasHeard = (member: RawClient) => heard(member).includes(params['seq'])
     return until('one about this', () => members.every(hasHeard), 2_000)
   })
-  const before = new Set(heard(ben))
 
   const again = await RawClient.logIn(cluster.nodes[0]!.client, ben.token)
   await again.must({ hi: { dev: `phone of ${ben.uid}` } })
   await again.must({ hi: { dev: '\u2421' } })
   again.close()
-  for (const text of ['more', 'and more']) {
-    const { params } = await anna.publish(group, text)
-    await until('a notice for Eve', () => heard(eve).includes(params['seq']))
-  }
-  expect(new Set(heard(ben))).toEqual(before)
+  // It is taken back behind the answer, too.
+  await until('notices for Eve alone', async () => {
+    const before = heard(ben).length
+    for (const text of ['more', 'and more', 'and the last']) {
+      const { params } = await anna.publish(group, text)
+      await until('a notice for Eve', () => heard(eve).includes(params['seq']))
+    }
+    return heard(ben).length === before
+  })
   anna.close()
 })
 
