@@ -98,12 +98,11 @@ class AdminLane {
     }
   }
 
-  /** Each kind once, as far as possible; then at random. */
+  /** Each kind until it is confirmed once, as far as possible; then at random. */
   #next(): Change | undefined {
     const possible = this.#possible()
     const [due] = this.#script
-    if (due === undefined || !possible.includes(due)) return this.#prng.pick(possible)
-    return this.#script.shift()
+    return due !== undefined && possible.includes(due) ? due : this.#prng.pick(possible)
   }
 
   #possible(): Change[] {
@@ -131,7 +130,7 @@ class AdminLane {
     const node = change === 'activate' ? leaving : this.#prng.pick(this.#nodes)
     const dead = change === 'remove' && (this.#dying !== undefined || this.#prng.chance(0.3))
     const asked = change === 'remove' ? { node: leaving, dead } : { node }
-    await this.#record(change, change === 'join' ? undefined : asked, async () => {
+    const outcome = await this.#record(change, change === 'join' ? undefined : asked, async () => {
       if (change === 'join') return { node: await this.#administrator.join() }
       if (change === 'drain') await this.#administrator.drain(node)
       else if (change === 'activate') await this.#administrator.activate(node)
@@ -140,14 +139,19 @@ class AdminLane {
       else this.#drained.delete(change === 'remove' ? leaving : node)
       return asked
     })
+    if (outcome === 'ok' && change === this.#script[0]) this.#script.shift()
   }
 
   async #remove(node: string, dead: boolean): Promise<void> {
-    if (dead && this.#dying === undefined) {
-      await this.#context.world.kill(node)
+    const { world } = this.#context
+    if (dead) {
+      await world.kill(node)
       this.#dying = node
     }
-    await this.#administrator.remove(node, { dead })
+    // A fault that has taken the node, too, starts it again when it ends. The cluster would refuse to call it dead.
+    const keepDead = (): void => void (dead && world.nodes.includes(node) && world.kill(node))
+    const watch = setInterval(keepDead, pollMs)
+    await this.#administrator.remove(node, { dead }).finally(() => clearInterval(watch))
     this.#dying = undefined
   }
 

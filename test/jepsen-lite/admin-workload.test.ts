@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { CouldNotRun } from '../../jepsen-lite/could-not-run.ts'
 import { HistoryWriter } from '../../jepsen-lite/history.ts'
 import { History } from '../../jepsen-lite/operations.ts'
@@ -100,6 +100,30 @@ test('members change beside publishing, and everybody is active in the end', asy
     changes.filter(({ invoke, outcome }) => invoke.f === word && outcome === 'ok').length
   expect(world.nodes.length).toBe(3 + of('join') - of('remove'))
   expect(of('drain')).toBeLessThanOrEqual(of('activate') + of('remove'))
+})
+
+test('a refused change is tried again, and a node that is to be removed as dead is kept dead', async () => {
+  const world = new ChangingWorld(3)
+  await world.start()
+  const context = contextOf(world)
+  const eager = Object.assign(new Prng(1), { chance: () => true, between: () => 0 })
+  const split = context.prng.split.bind(context.prng)
+  vi.spyOn(context.prng, 'split').mockImplementation((name) =>
+    name === 'admin' ? eager : split(name),
+  )
+  const { administrator } = world
+  vi.spyOn(administrator, 'settled').mockResolvedValue(true)
+  const until = { at: performance.now() + 30_000 }
+  const remove = administrator.remove.bind(administrator)
+  vi.spyOn(administrator, 'remove').mockImplementationOnce(async (node, how) => {
+    until.at = 0
+    await world.restart(node) // as a fault does when it ends
+    await expect.poll(() => world.down.has(node), { timeout: 10_000 }).toBe(true)
+    await remove(node, how)
+  })
+  await (await admin.prepare(context)).run(until).finally(() => world.stop())
+  const words = administrator.asked.map((what) => what.split(' ')[0])
+  expect(words).toEqual(['join', 'drain', 'activate', 'activate', 'remove'])
 })
 
 test('a world whose members cannot be changed: could not run', async () => {
