@@ -149,7 +149,9 @@ class AdminLane {
       this.#dying = node
     }
     // A fault that has taken the node, too, starts it again when it ends. The cluster would refuse to call it dead.
-    const keepDead = (): void => void (dead && world.nodes.includes(node) && world.kill(node))
+    const keepDead = (): void => {
+      if (dead && world.nodes.includes(node)) void world.kill(node)
+    }
     const watch = setInterval(keepDead, pollMs)
     await this.#administrator.remove(node, { dead }).finally(() => clearInterval(watch))
     this.#dying = undefined
