@@ -18,7 +18,7 @@ export interface HttpCall {
    */
   who(form?: FormFields): Promise<Person | Refusal | null>
   /**
-   * Charges the address for work that the request causes, ms (edge/work-debts.ts). Resolves when the
+   * Charges the address for work that the request causes, ms, unless it goes ahead (http-debts.ts). Resolves when the
    * request may cause more; undefined: at once.
    */
   pays(ms: number): Promise<void> | undefined
