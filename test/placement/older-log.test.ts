@@ -22,7 +22,8 @@ import { acceptNodeLoss } from '../../src/placement/lost-tail.ts'
 import { closeNodeData, openNodeData, type NodeData } from '../../src/placement/node-data.ts'
 import { openStoppedLog } from '../../src/placement/stopped-node.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
-import { HighWater } from '../../src/store/high-water.ts'
+import { unwatchedSpace } from '../../src/store/free-space.ts'
+import { HighWater, trustedCopy } from '../../src/store/high-water.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { NodeDisk } from '../../src/store/node-disk.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
@@ -211,6 +212,15 @@ test.each([
   spoil()
   await older()
   expect(await started()).toEqual([true, 32, 1])
+})
+
+test('a store that cannot be looked into has no copy, and is left for its own check', async () => {
+  await closeNodeData(await open())
+  const [log, store] = [join(dir, 'log'), join(dir, 'loop')]
+  symlinkSync('loop', store)
+  const found: unknown[] = []
+  const copy = await trustedCopy({ log, store, space: unwatchedSpace }, (it) => found.push(it))
+  expect([copy, found]).toEqual([null, [expect.objectContaining({ code: 'ELOOP' })]])
 })
 
 test('the only node is told of accept-loss, which keeps its rows', async () => {
