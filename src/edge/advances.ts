@@ -28,6 +28,11 @@ export class Advances {
     this.#advances = lruCache<string, Advance>(bounds.maxPayers)
   }
 
+  /** How much may be advanced now, ms. */
+  left(payer: string): number {
+    return this.#bounds.maxMs - this.#of(payer).ms
+  }
+
   /** Advances as much of `ms` as it may. Returns the rest, which is to be charged. */
   uncovered(payer: string, ms: number): number {
     const advance = this.#of(payer)

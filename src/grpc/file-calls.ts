@@ -86,7 +86,7 @@ export class FileCalls {
     const { id = '', auth, meta } = first ?? {}
     const who = await this.#who(auth, caller)
     if (isRefusal(who)) return refused(id, who.error)
-    const pays: Pays = (ms) => this.#deps.pays(address, ms, who.uid)
+    const { pays } = this.#deps.fileBill(address, who.uid)
     const body = new ArrivingFile(first, parts, pays)
     call.once('cancelled', () => body.destroy())
     const sent: SentFile = {
@@ -151,7 +151,8 @@ export class FileCalls {
     const meta = metaOf(name, found)
     if (known === found.etag) return yield { id, code: 304, text: 'not modified', meta }
     if (found.size === 0) yield { id, ...ok, meta }
-    for await (const chunk of found.chunks((ms) => this.#deps.pays(caller.address, ms, who.uid))) {
+    const { pays } = this.#deps.fileBill(caller.address, who.uid)
+    for await (const chunk of found.chunks(pays)) {
       for (let at = 0; at < chunk.length; at += pieceBytes) {
         yield { id, ...ok, meta, content: chunk.subarray(at, at + pieceBytes) }
       }
@@ -164,7 +165,7 @@ export class FileCalls {
     const who = await this.#deps.who({ scheme, secret }, caller.address)
     if (isRefusal(who)) return who
     // First this: until it is proven, a call has a place, and brings only one message.
-    await this.#deps.pays(caller.address, work.httpRequest, who.uid)
+    await this.#deps.fileBill(caller.address, who.uid).pays(work.httpRequest)
     caller.proven()
     return who
   }

@@ -17,6 +17,7 @@ import type { Refusal } from './refusal.ts'
 import { loginAndPassword, maxLoginLength } from './secret.ts'
 import type { SessionDeps } from './session-deps.ts'
 import { limitedFeature, lowerLevel, noLoginFeature } from './token.ts'
+import type { ReadToken } from './token.ts'
 
 /** A user who has proved who they are. */
 export interface Person {
@@ -89,11 +90,19 @@ async function basic(
   return refused ?? personBehind(card, record.level, login)
 }
 
-async function token(deps: RequestDeps, secret: Buffer): Promise<Person | Refusal> {
-  const now = deps.clock.now()
+/** What a token of this cluster says, if it has not expired. Otherwise null. It may have been revoked. */
+export function tokenFacts(
+  { tokens, clock }: Pick<SessionDeps, 'tokens' | 'clock'>,
+  secret: Buffer,
+): ReadToken | null {
+  const now = clock.now()
   // Programs of gRPC send bytes, and some send those of the text that they got.
   const inText = (): Buffer => Buffer.from(secret.toString('latin1'), 'base64')
-  const facts = deps.tokens.read(secret, now) ?? deps.tokens.read(inText(), now)
+  return tokens.read(secret, now) ?? tokens.read(inText(), now)
+}
+
+async function token(deps: RequestDeps, secret: Buffer): Promise<Person | Refusal> {
+  const facts = tokenFacts(deps, secret)
   if (facts === null || (facts.features & noLoginFeature) !== 0) return refusal('auth-failed')
   const card = await cardOf(deps, facts.uid)
   if (card && card.serial !== facts.serial) return refusal('auth-failed')

@@ -6,6 +6,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { CertificateSource, Clock, Logger, Timers } from '../ports.ts'
 import type { Person } from './check-secret.ts'
 import type { ClientConnection, ConnectionListener } from './connection.ts'
+import type { HttpBill } from './http-debts.ts'
 import type { Claim } from './http-who.ts'
 import type { ReadMeterDeps } from './read-meter.ts'
 import type { Refusal } from './refusal.ts'
@@ -73,7 +74,7 @@ export interface ConnectionServerDeps {
   /** Finds who sends a request that has no session, as for plain HTTP. */
   who(claim: Claim, address: string): Promise<Person | Refusal>
   /** As in HttpDebts. */
-  pays(address: string, ms: number, uid: UserId): Promise<void> | undefined
+  fileBill(address: string, uid: UserId): Pick<HttpBill, 'pays'>
   /** As in ConnectionShares. */
   withFile<T>(address: string, use: () => Promise<T>): Promise<T | null>
   /** Counts the messages of which only a part has come, together with those of all other clients. */

@@ -364,7 +364,7 @@ export class ClientServer {
       addressBehind: (socket) => this.#entrance.addressBehind(socket),
       isShared: (socket) => this.#entrance.isShared(socket),
       who: (claim, address) => whoClaims(deps, claim, address),
-      pays: (address, ms, uid) => this.#http.debts.pays(address, ms, uid),
+      fileBill: (address, uid) => this.#http.debts.bill(address, () => uid),
       withFile: (address, use) => this.#entrance.shares.withFile(address, use),
       unfinished: this.#unfinished,
       begin: (connection, address) => this.#begin(connection, address, deps),

@@ -4,12 +4,11 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Clock, Counter } from '../ports.ts'
 import { httpPayer } from './read-meter.ts'
 
-/**
- * Work for files that is advanced to each user of an address in debt, ms: some 25 pictures, or an upload of 5 MB. It comes back at a
- * tenth of a user's free work, so accounts add little to what one address can cause. Above: the user waits with the address.
- */
-const advance = { maxMs: 100, forgottenPerS: 6, maxPayers: 16_384 } as const
-/** A request or a piece takes this much of it at least, ms: whatever goes ahead holds memory and a descriptor. */
+/** Work for files that is advanced to a user of an address in debt, ms: some 25 pictures. Above: the user waits with the address. */
+const forUser = { maxMs: 100, forgottenPerS: 6, maxPayers: 16_384 } as const
+/** The same for all its users together. It comes back more slowly than the free work that the address has without a debt. */
+const forAddress = { maxMs: 400, forgottenPerS: 30, maxPayers: 16_384 } as const
+/** A request or a piece takes this much at least, ms: whatever goes ahead holds memory and a descriptor. */
 const leastMs = 2
 
 export interface HttpDebtsDeps {
@@ -18,31 +17,57 @@ export interface HttpDebtsDeps {
   readonly wentAhead: Counter
 }
 
+/** Takes the work of one request, ms. */
+export interface HttpBill {
+  /** True: the address is in debt, and `ms` were advanced to the user. Do not charge them, or a crowd could make that debt endless. */
+  goesAhead(ms: number): boolean
+  /** As in HttpCall. */
+  pays(ms: number): Promise<void> | undefined
+}
+
 /**
  * Charges addresses for plain HTTP and files, so that more accounts bring no larger share. But an address may be an office or a
  * mobile network. So a user who transfers little does not wait for the large files of a neighbour (P10).
  */
 export class HttpDebts {
   readonly #deps: HttpDebtsDeps
-  readonly #advances: Advances
+  readonly #users: Advances
+  readonly #addresses: Advances
 
   constructor(deps: HttpDebtsDeps) {
     this.#deps = deps
-    this.#advances = new Advances(deps.clock, advance)
+    this.#users = new Advances(deps.clock, forUser)
+    this.#addresses = new Advances(deps.clock, forAddress)
   }
 
-  /** As in HttpCall. `uid`: the user who transfers a file, if there is one. */
-  pays(address: string, ms: number, uid: UserId | null): Promise<void> | undefined {
-    if (this.goesAhead(address, ms, uid)) return undefined
+  /**
+   * For one request. Once it has got no advance it gets none again, so a large file leaves what comes back to small ones.
+   * `user` names who transfers a file, or null. It is asked once at most, and only while the address is in debt.
+   */
+  bill(address: string, user: () => UserId | null): HttpBill {
+    const { debts } = this.#deps
     const payer = httpPayer(address)
-    this.#deps.debts.charge(payer, ms)
-    return this.#deps.debts.paid(payer)
+    let uid: UserId | null = null
+    let isBehind = false
+    const goesAhead = (ms: number): boolean => {
+      if (isBehind || !debts.isInDebt(payer)) return false
+      uid ??= user()
+      isBehind = uid === null || !this.#advance(address, uid, Math.max(ms, leastMs))
+      return !isBehind
+    }
+    const pays = (ms: number): Promise<void> | undefined => {
+      if (goesAhead(ms)) return undefined
+      debts.charge(payer, ms)
+      return debts.paid(payer)
+    }
+    return { goesAhead, pays }
   }
 
-  /** True: the address is in debt, and `ms` were advanced to the user. Do not charge them, or a crowd could make that debt endless. */
-  goesAhead(address: string, ms: number, uid: UserId | null): boolean {
-    if (uid === null || !this.#deps.debts.isInDebt(httpPayer(address))) return false
-    if (this.#advances.uncovered(uid, Math.max(ms, leastMs)) > 0) return false
+  /** All of `ms` or nothing: who asks too often must still collect enough for the next. */
+  #advance(address: string, uid: UserId, ms: number): boolean {
+    if (this.#users.left(uid) < ms || this.#addresses.left(address) < ms) return false
+    this.#users.uncovered(uid, ms)
+    this.#addresses.uncovered(address, ms)
     this.#deps.wentAhead.add()
     return true
   }

@@ -164,17 +164,20 @@ export class HttpServer {
     }
     if (route.needsKey && !this.#hasKey(request, query)) return this.#answer(response, 403)
     const address = this.#deps.entrance.addressOf(request)
-    if (this.#deps.debts.waitingOf(httpPayer(address)) >= maxUnpaid) {
+    const { goesAhead, pays } = this.debts.bill(address, () =>
+      route.holdsFile === true ? this.#deps.tokenUser(request, query) : null,
+    )
+    const isAhead = goesAhead(work.httpRequest)
+    if (!isAhead && this.#deps.debts.waitingOf(httpPayer(address)) >= maxUnpaid) {
       this.#deps.metrics.rateLimited.add()
       return this.#answer(response, 429)
     }
     const who = (form?: FormFields): Promise<Person | Refusal | null> =>
       this.#deps.who(request, query, form, address)
     const hasKey = (form?: FormFields): boolean => this.#hasKey(request, query, form)
-    const uid = route.holdsFile === true ? this.#deps.tokenUser(request, query) : null
-    if (uid !== null) this.#meters.during(request, (ms) => this.debts.goesAhead(address, ms, uid))
-    const pays = (ms: number): Promise<void> | undefined => this.debts.pays(address, ms, uid)
-    this.#run(route, { request, response, path, query, address, who, pays, hasKey })
+    if (route.holdsFile === true) this.#meters.during(request, goesAhead)
+    const call = { request, response, path, query, address, who, pays, hasKey }
+    this.#run(route, call, isAhead ? undefined : pays(work.httpRequest))
   }
 
   /** Each route has places of its own, so that a bucket that hangs does not hold up the chat page. */
@@ -190,7 +193,7 @@ export class HttpServer {
   }
 
   /** If a route throws, that is a bug here. It costs this request and nothing else. */
-  #run(route: HttpRoute, call: HttpCall): void {
+  #run(route: HttpRoute, call: HttpCall, isPaid: Promise<void> | undefined): void {
     const failed = (error: unknown): void => {
       if (error instanceof BrokenInvariant) throw error
       this.#deps.logger.error({ error: String(error), route: route.path }, 'a request failed')
@@ -198,7 +201,6 @@ export class HttpServer {
       else this.#answer(call.response, 500)
     }
     const serve = async (): Promise<void> => {
-      const isPaid = call.pays(work.httpRequest)
       if (isPaid !== undefined) await isPaid
       if (route.holdsFile !== true) return route.handle(call)
       const { shares } = this.#deps.entrance

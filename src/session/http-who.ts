@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import type { UserId } from '../ids/user-id.ts'
 import { cookieOf } from './api-key.ts'
 import { stillUnproved } from './accounts.ts'
-import { checkSecret } from './check-secret.ts'
+import { checkSecret, tokenFacts } from './check-secret.ts'
 import type { Person } from './check-secret.ts'
 import { forRequest } from './deadline.ts'
 import { isRefusal, malformed, refusal } from './refusal.ts'
@@ -57,13 +57,13 @@ export async function whoClaims(
  * token of this cluster outside the body.
  */
 export function tokenUser(
-  { tokens, clock }: Pick<SessionDeps, 'tokens' | 'clock'>,
+  deps: Pick<SessionDeps, 'tokens' | 'clock'>,
   request: IncomingMessage,
   query: URLSearchParams,
 ): UserId | null {
   const claim = claimOf(request, query, undefined)
   const secret = claim?.scheme.toLowerCase() === 'token' ? secretOf(claim.secret) : null
-  return secret === null ? null : (tokens.read(secret, clock.now())?.uid ?? null)
+  return secret === null ? null : (tokenFacts(deps, secret)?.uid ?? null)
 }
 
 function claimOf(

@@ -60,10 +60,12 @@ beforeEach(async () => {
     isShared: () => isProxy,
     guard: () => {},
     withFile: (_: string, use: () => unknown) => use(),
-    pays: (_: string, ms: number) => {
-      fileBills.push(ms)
-      return new Promise<void>((paid) => reads.debts.whenPaid('', paid))
-    },
+    fileBill: () => ({
+      pays: (ms: number) => {
+        fileBills.push(ms)
+        return new Promise<void>((paid) => reads.debts.whenPaid('', paid))
+      },
+    }),
     takesClients: () => true,
     admits: () => refusal,
     addressOf: ({ headers, socket }: { headers: { from?: string }; socket: Socket }) => {

@@ -11,7 +11,7 @@ const [ann, ben] = ['usrAnn', 'usrBen'] as [UserId, UserId]
 
 /** One address, whose debt is never paid. */
 function office(isInDebt: boolean) {
-  const seen = { now: 0, chargedMs: 0, ahead: 0 }
+  const seen = { now: 0, chargedMs: 0, ahead: 0, asked: 0 }
   const debts = new HttpDebts({
     clock: { monotonic: () => seen.now },
     wentAhead: { add: () => void seen.ahead++ },
@@ -21,10 +21,12 @@ function office(isInDebt: boolean) {
       paid: () => (isInDebt ? new Promise(() => {}) : undefined),
     },
   })
-  /** How many pieces of `ms` go on at once, of 1,000. */
-  const passed = (uid: UserId | null, ms: number): number =>
-    Array.from({ length: 1_000 }, () => debts.pays('office', ms, uid)).filter((it) => !it).length
-  return { seen, passed }
+  const bill = (uid: UserId | null, address = 'office') =>
+    debts.bill(address, () => (seen.asked++, uid))
+  /** How many requests of `ms` go on at once, of 1,000. */
+  const passed = (uid: UserId | null, ms: number, address?: string): number =>
+    Array.from({ length: 1_000 }, () => bill(uid, address).pays(ms)).filter((it) => !it).length
+  return { seen, bill, passed }
 }
 
 test('P10: each user has a little that goes ahead of the debt of the address, and strangers have nothing', () => {
@@ -39,6 +41,32 @@ test('P10: few requests go ahead, however cheap they are', () => {
   expect(passed(ann, 0.2)).toBe(3)
 })
 
+test('P10: many accounts bring an address no more than a few, and take nothing from other addresses', () => {
+  const { seen, passed } = office(true)
+  const crowd = (): number =>
+    Array.from({ length: 50 }, (_, n) => passed(`usr${n}` as UserId, 10)).reduce((a, b) => a + b)
+  expect(crowd()).toBe(40)
+  seen.now += 1_000
+  expect(crowd()).toBe(3)
+  expect([passed(ann, 10), passed(ann, 10, 'home')]).toEqual([0, 10])
+})
+
+test('a user who asks faster than the advance comes back still gets all of it', () => {
+  const { seen, bill, passed } = office(true)
+  passed(ann, 2)
+  seen.ahead = 0
+  for (; seen.now <= 10_100; seen.now += 50) void bill(ann).pays(2)
+  expect(seen.ahead).toBe(30)
+})
+
+test('a large file that has had to wait leaves what comes back to small ones', () => {
+  const { seen, bill, passed } = office(true)
+  const large = bill(ann)
+  while (large.goesAhead(10));
+  seen.now += 5_000
+  expect([large.goesAhead(10), seen.asked, passed(ann, 10)]).toEqual([false, 1, 3])
+})
+
 test('what goes ahead does not add to the debt', () => {
   const { seen, passed } = office(true)
   passed(ann, 10)
@@ -48,7 +76,7 @@ test('what goes ahead does not add to the debt', () => {
 test('P10: an address without a debt pays for all, so accounts bring it no free work', () => {
   const { seen, passed } = office(false)
   passed(ann, 10)
-  expect(seen).toMatchObject({ ahead: 0, chargedMs: 10_000 })
+  expect(seen).toMatchObject({ ahead: 0, asked: 0, chargedMs: 10_000 })
 })
 
 const file: HttpRoute = {
@@ -83,8 +111,20 @@ test('P10: only a token of this cluster lets a request go ahead, and only for a 
   await eventually(() => debts.waitingOf('http 127.0.0.1') === waiting.length)
   expect(await get('/file', `Token ${token}`)).toBe(200)
   expect(await get(`/file?auth=token&secret=${encodeURIComponent(token)}`)).toBe(200)
+  expect(await get('/file', `Token ${btoa(token)}`)).toBe(200)
   pressure.all = { isLate: false, isWaitedFor: false }
   expect(await Promise.all(waiting)).toEqual(waiting.map(() => 200))
+})
+
+test('P10: when too many requests of an address wait, those that need not are still served', async () => {
+  await using edge = await TestEdge.open({}, [file])
+  const token = edge.token(await edge.user('ann'))
+  await edge.topics.indebt('http 127.0.0.1')
+  for (let n = 0; n < 1_024; n++) edge.topics.debts.whenPaid('http 127.0.0.1', () => {})
+  const get = async (query: string): Promise<number> =>
+    (await fetch(`http://127.0.0.1:${edge.port}/file${query}`)).status
+  expect(await get('')).toBe(429)
+  expect(await get(`?auth=token&secret=${encodeURIComponent(token)}`)).toBe(200)
 })
 
 test("the reads of a user's file go ahead, too, and those of the connection's next request do not", async () => {
