@@ -17,8 +17,6 @@ export interface BackupRoutesDeps {
 /** Rows, or bytes of a file, in one request or reply. */
 export const backupPartBytes = 4 * 1024 * 1024
 const maxBodyBytes = 2 * backupPartBytes
-/** Rows that a node reads at a time. One row may be larger. */
-const pageBytes = 1024 * 1024
 
 /** What a route takes of its request. */
 interface BackupRequest {
@@ -79,12 +77,7 @@ export function backupRoutes(app: FastifyInstance, deps: BackupRoutesDeps): void
 
 async function rows(to: Backups, { params, query, reply }: BackupRequest): Promise<Buffer> {
   const after = query['after'] === undefined ? null : Buffer.from(query['after'], 'base64url')
-  const [found, next] = await to.rows(
-    params['cut'] ?? '',
-    Number(params['partition']),
-    after,
-    pageBytes,
-  )
+  const [found, next] = await to.rows(params['cut'] ?? '', Number(params['partition']), after)
   if (next !== null) reply.header(nextHeader, Buffer.from(next).toString('base64url'))
   return Buffer.from(found.buffer, found.byteOffset, found.byteLength)
 }

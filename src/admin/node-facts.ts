@@ -1,4 +1,5 @@
 import type { NodeConfig } from '../config/config.ts'
+import type { GroupStatus } from '../group/group-status.ts'
 import type { GroupHost } from '../group/group-host.ts'
 import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -166,7 +167,9 @@ export class NodeFactsReader implements NodeFacts {
     const unknownLag = this.#settled && now < this.#settledAt + unknownLagMs ? Infinity : 0
     // Nobody depends on a learner, and while partitions move here there always is one.
     const behind = statuses.filter(
-      (it) => (it.lag ?? unknownLag) > maxLagEntries && it.voters.includes(identity.index),
+      (it) =>
+        ((it.lag ?? unknownLag) > maxLagEntries || this.#awaitsMissed(it)) &&
+        it.voters.includes(identity.index),
     )
     if (behind.length > 0) reasons.push(`${behind.length} groups are catching up`)
     if (this.#awaitsSnapshots()) reasons.push('groups are catching up by snapshots')
@@ -327,6 +330,11 @@ export class NodeFactsReader implements NodeFacts {
 
   get #settled(): boolean {
     return this.#settledAt < Infinity
+  }
+
+  /** A rolling restart must wait for these entries, unless they may never come: a full disk refuses snapshots. */
+  #awaitsMissed({ lacksMissed, group }: GroupStatus): boolean {
+    return lacksMissed && this.#of.space.reason === null && !this.#areLost([group])
   }
 
   /** Snapshots can take long. A rolling restart must wait for them, but a node that has long served clients goes on. */

@@ -12,8 +12,10 @@ import type {
   PutResult,
   RestoreState,
   RowsPage,
+  TimedPage,
 } from './cut-messages.ts'
 import type { NodeCuts } from './node-cuts.ts'
+import { PartSize } from './part-size.ts'
 import type { Restorer } from './restorer.ts'
 
 /**
@@ -24,6 +26,8 @@ const holdMs = 1_500
 const holdAnswerMs = 500
 const takeAnswerMs = 1_000
 const readAnswerMs = 10_000
+/** Messages wait behind the pages on a narrow link for about so long, ms. */
+const pageSlackMs = 100
 /** While a cut is read, all nodes hear so this often, ms. Some have their turn only after a long time. */
 const keepEveryMs = 30_000
 /** Cuts that this node remembers to have coordinated. Above: the oldest is forgotten. */
@@ -62,6 +66,15 @@ export interface BackupsDeps {
   readonly logger: Logger
 }
 
+/** A cut that this node has coordinated. */
+interface KnownCut {
+  /** Which node has a partition. */
+  readonly places: ReadonlyMap<GroupId, NodeIndex>
+  readonly pageSizes: Map<NodeIndex, PartSize>
+  /** When the nodes were last told to keep their views, monotonic ms. */
+  keptAt: number
+}
+
 /** Something that an operator can do something about. The message has the cure. */
 export class BackupFailed extends Error {
   override readonly name = 'BackupFailed'
@@ -87,10 +100,7 @@ const noLeader =
 export class Backups {
   readonly files: StoredFiles
   readonly #deps: BackupsDeps
-  /** Which node has a partition of a cut. */
-  readonly #places = new Map<CutId, ReadonlyMap<GroupId, NodeIndex>>()
-  /** When the nodes were last told to keep the views of a cut, monotonic ms. */
-  readonly #keptAt = new WeakMap<ReadonlyMap<GroupId, NodeIndex>, number>()
+  readonly #known = new Map<CutId, KnownCut>()
   /** Leaders of partitions, as far as restores have found them. */
   readonly #leaders = new Map<GroupId, NodeIndex>()
 
@@ -101,7 +111,7 @@ export class Backups {
 
   /** Carries out what another node asks. */
   async serve(request: CutRequest): Promise<unknown> {
-    const { cuts, restorer } = this.#deps
+    const { clock, cuts, restorer } = this.#deps
     switch (request[0]) {
       case 'hold':
         return cuts.hold(request[1], request[2])
@@ -109,8 +119,11 @@ export class Backups {
         return [...(await restorer.written()), ...(await cuts.take(request[1]))]
       case 'release':
         return cuts.release(request[1])
-      case 'rows':
-        return cuts.rows(request[1], request[2], request[3], request[4])
+      case 'rows': {
+        const began = clock.monotonic()
+        const page = await cuts.rows(request[1], request[2], request[3], request[4])
+        return [...page, clock.monotonic() - began] satisfies TimedPage
+      }
       case 'keep':
         return cuts.keep(request[1])
       case 'end':
@@ -152,22 +165,31 @@ export class Backups {
     }
   }
 
-  /** Rows of a partition of the cut. Throws BackupFailed if they cannot be had any more. */
+  /** Rows of a partition of the cut: about `maxBytes`, and fewer at first and on a narrow link. Throws BackupFailed if they cannot be had any more. */
   async rows(
     id: CutId,
     partition: GroupId,
     after: Uint8Array | null,
-    maxBytes: number,
+    maxBytes = Infinity,
   ): Promise<RowsPage> {
-    const node = this.#places.get(id)?.get(partition)
-    if (node === undefined) throw new BackupFailed('there is no such cut any more. Start again')
-    this.#keepViews(id)
-    const request = ['rows', id, partition, after, maxBytes] as const
-    return (await this.#askOne(node, request, readAnswerMs)) as RowsPage
+    const { clock } = this.#deps
+    const cut = this.#known.get(id)
+    const node = cut?.places.get(partition)
+    if (cut === undefined || node === undefined) {
+      throw new BackupFailed('there is no such cut any more. Start again')
+    }
+    this.#keepViews(id, cut)
+    const size = cut.pageSizes.get(node) ?? new PartSize(pageSlackMs)
+    cut.pageSizes.set(node, size)
+    const [asked, began] = [size.bytes, clock.monotonic()]
+    const request = ['rows', id, partition, after, Math.min(asked, maxBytes)] as const
+    const [rows, next, readMs = 0] = (await this.#askOne(node, request, readAnswerMs)) as TimedPage
+    size.arrived(asked, rows.length, clock.monotonic() - began - readMs)
+    return [rows, next]
   }
 
   async end(id: CutId): Promise<void> {
-    this.#places.delete(id)
+    this.#known.delete(id)
     const deps = this.#deps
     await Promise.all(deps.members().map((node) => deps.ask(node, ['end', id], holdAnswerMs)))
   }
@@ -213,19 +235,18 @@ export class Backups {
     if (new Set(served.flat()).size < this.#deps.partitions) throw new BackupFailed(noLeader, true)
   }
 
-  #keepViews(id: CutId): void {
-    const places = this.#places.get(id)
+  #keepViews(id: CutId, cut: KnownCut): void {
     const now = this.#deps.clock.monotonic()
-    if (places === undefined || now - (this.#keptAt.get(places) ?? -Infinity) < keepEveryMs) return
-    this.#keptAt.set(places, now)
-    for (const node of new Set(places.values()))
+    if (now - cut.keptAt < keepEveryMs) return
+    cut.keptAt = now
+    for (const node of new Set(cut.places.values()))
       void this.#deps.ask(node, ['keep', id], holdAnswerMs)
   }
 
   #remember(id: CutId, places: ReadonlyMap<GroupId, NodeIndex>): void {
-    this.#places.set(id, places)
-    const [oldest] = this.#places.keys()
-    if (this.#places.size > maxKnown && oldest !== undefined) this.#places.delete(oldest)
+    this.#known.set(id, { places, pageSizes: new Map(), keptAt: -Infinity })
+    const [oldest] = this.#known.keys()
+    if (this.#known.size > maxKnown && oldest !== undefined) this.#known.delete(oldest)
   }
 
   #askAll(nodes: readonly NodeIndex[], request: CutRequest, timeoutMs: number): Promise<unknown[]> {
@@ -237,7 +258,7 @@ export class Backups {
     const name = this.#deps.nameOf(node)
     if (answer === undefined) {
       throw new BackupFailed(
-        `node ${name} does not answer. Try again; flotilla nodes says who is there`,
+        `node ${name} does not answer. Try again; flotilla doctor names nodes that are down, and slow links`,
         true,
       )
     }

@@ -13,7 +13,7 @@ export type CutRequest =
   | readonly ['take', cut: CutId]
   /** Deliver messages again. → boolean: it has held until now */
   | readonly ['release', cut: CutId]
-  /** Rows of a partition behind `after`, about `maxBytes`. → RowsPage */
+  /** Rows of a partition behind `after`, about `maxBytes`. → TimedPage */
   | readonly ['rows', cut: CutId, partition: GroupId, after: Uint8Array | null, maxBytes: number]
   /** Others are being read: the view is still needed. → boolean: the node has it */
   | readonly ['keep', cut: CutId]
@@ -28,6 +28,9 @@ export type CutRequest =
 
 /** `rows`: as in a Raft entry (partition/effect.ts). `next`: ask again behind it; null: that was all. */
 export type RowsPage = readonly [rows: Uint8Array, next: Uint8Array | null]
+
+/** `readMs`: for so long the node had the request. Nodes up to 0.3.45 do not say it. */
+export type TimedPage = readonly [...RowsPage, readMs?: number]
 
 /** Partitions that the node leads; of these the ones that hold something else already, and those that have all rows of this backup. */
 export type RestoreState = readonly [

@@ -107,7 +107,7 @@ export class NodeCuts {
       readPage(found.view, partition, after, maxBytes).finally(() => {
         if (found.isOutOfSpace) throw new Error(outOfSpace)
       })
-    return pace === undefined ? read() : pace.take(read)
+    return pace === undefined ? read() : pace.take(maxBytes, read)
   }
 
   /** The view is still needed. Returns false if it is not there any more. */

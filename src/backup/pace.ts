@@ -6,8 +6,8 @@ import type { Clock, Timers } from '../ports.ts'
 const busyShare = 0.4
 /** Of its time, the backup then gets this share. */
 const backupShare = 0.025
-/** The longest pause after a page, ms. So a backup goes on, whatever people do. */
-const maxPauseMs = 1_000
+/** The longest pause after a page, ms for each byte that was asked for: a second for 1 MiB. So a backup goes on, whatever people do. */
+const maxPauseMsPerByte = 1_000 / 2 ** 20
 
 /** Lets one page after the other be read for backups, and makes pauses while people need the node. */
 export class BackupPace {
@@ -21,26 +21,26 @@ export class BackupPace {
     this.#timers = timers
   }
 
-  /** Does the work when it is its turn. */
-  take<T>(read: () => Promise<T>): Promise<T> {
+  /** Reads a page of so many bytes when it is its turn. */
+  take<T>(bytes: number, read: () => Promise<T>): Promise<T> {
     const page = this.#last.then(async () => {
       const began = this.#clock.monotonic()
       const found = await read()
       return { found, tookMs: this.#clock.monotonic() - began }
     })
     this.#last = page.then(
-      ({ tookMs }) => this.#rest(tookMs),
+      ({ tookMs }) => this.#rest(bytes, tookMs),
       () => undefined, // whoever asked hears of it
     )
     return page.then(({ found }) => found)
   }
 
-  #rest(tookMs: number): Promise<void> {
+  #rest(bytes: number, tookMs: number): Promise<void> {
     const now = performance.eventLoopUtilization()
     const { active, idle } = performance.eventLoopUtilization(now, this.#seen)
     this.#seen = now
     const others = Math.max(0, active - tookMs) / Math.max(1, active + idle)
-    const pauseMs = Math.min(maxPauseMs, tookMs * (1 / backupShare - 1))
+    const pauseMs = Math.min(bytes * maxPauseMsPerByte, tookMs * (1 / backupShare - 1))
     if (others < busyShare) return Promise.resolve()
     return new Promise((resolve) => void this.#timers.after(pauseMs, resolve))
   }

@@ -11,6 +11,7 @@ import { partsIn } from './file-content.ts'
 import type { Counts, BackupManifest, StoredFile } from './manifest.ts'
 import type { Mends } from './mending.ts'
 import type { NewPlaces } from './new-places.ts'
+import { partBytes } from './part-size.ts'
 import type { Repository } from './repository.ts'
 import { ChangedRows } from './changed-rows.ts'
 import { completeMark } from './restorer.ts'
@@ -20,6 +21,8 @@ import { countRow, rowsIn } from './row-facts.ts'
 export interface RestoreTarget {
   /** Rejects if the cluster is not empty. */
   prepare(backup: string): Promise<PreparedRestore>
+  /** Rows that should go into the next entry, bytes. Missing: as many as any part may have. */
+  readonly entryBytes?: number
   /** `rows`: as in a Raft entry. */
   put(partition: GroupId, rows: Uint8Array): Promise<void>
   file(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void>
@@ -40,10 +43,8 @@ export interface Restored extends Counts {
   readonly leap: number | null
 }
 
-/** Rows that go into one Raft entry, bytes. */
-const entryBytes = 1024 * 1024
 /** Rows of one old partition may spread over thousands of new ones. After so many bytes all entries are sent, full or not. */
-const gatheredBytes = 32 * entryBytes
+const gatheredBytes = 32 * partBytes.most
 /** An entry below this size takes longer for its commit than for its way, bytes. */
 const smallBytes = 16 * 1024
 /** So many small entries travel in place of a large one, and share a sync. In all they need 12 of a node's 32 admin connections. */
@@ -129,7 +130,7 @@ class RowWriter {
       batch.bytes += effectBytes(row)
       this.#gathered += effectBytes(row)
       if (this.#gathered >= gatheredBytes) await this.flush()
-      else if (batch.bytes >= entryBytes) {
+      else if (batch.bytes >= (this.#to.entryBytes ?? partBytes.most)) {
         this.#batches.delete(partition)
         await this.#to.put(partition, encodeEffects(batch.rows))
       }

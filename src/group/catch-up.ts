@@ -50,12 +50,14 @@ export class CatchUpWindow {
   }
 }
 
-/** True while this node has so much to apply, or so slow a disk, that the clients of a group would wait if it became the leader. */
+/** True while this node has so much to get or to apply, or so slow a disk, that the clients of a group would wait if it became the leader. */
 export function isBehind(groups: Iterable<Group>): boolean {
   let lag = 0
   for (const group of groups) {
     if (group.diskWatch.isSlow) return true
-    if (group.lead !== none) lag += Math.max(0, group.leaderCommit - group.appliedIndex)
+    if (group.lead === none) continue
+    if (group.lacksMissed) return true
+    lag += Math.max(0, group.leaderCommit - group.appliedIndex)
   }
   return lag > maxLagEntries
 }

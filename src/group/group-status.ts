@@ -12,6 +12,8 @@ export interface GroupStatus extends RaftStatus {
   readonly last: Index
   /** Committed entries that are not applied here, with those that its leader is still sending. Null: no leader has said yet. */
   readonly lag: number | null
+  /** As in Group. */
+  readonly lacksMissed: boolean
   /** In a joint phase, the new voters. */
   readonly voters: readonly RaftId[]
   /** True while this node may not vote in the group, until its copy is refilled (P11). */
@@ -25,10 +27,21 @@ export interface GroupStatus extends RaftStatus {
 export function groupStatusOf(group: Group): GroupStatus {
   const status = group.status()
   const [first, last] = [group.log.firstIndex(), group.log.lastIndex()]
-  const { id, isMuted, opened, stuck, storedTerm } = group
+  const { id, isMuted, lacksMissed, opened, stuck, storedTerm } = group
   const { voters } = status.config
   const isKnown = group.isLeader || group.leaderCommit > 0
   const lag = isKnown ? Math.max(status.commit, group.leaderCommit) - status.applied : null
-  const more = { group: id, storedTerm, first, last, lag, voters, isMuted, opened, stuck }
+  const more = {
+    group: id,
+    storedTerm,
+    first,
+    last,
+    lag,
+    lacksMissed,
+    voters,
+    isMuted,
+    opened,
+    stuck,
+  }
   return Object.assign(status, more)
 }

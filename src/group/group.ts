@@ -54,6 +54,8 @@ export class Group {
   /** Index of the first entry of this leader's term, once it is committed. 0: not yet. */
   #leadsFrom: Index = 0
   #applied: Index
+  /** The first `leaderCommit`, if this node was a voter then. */
+  #missedUpTo: Index = 0
   readonly #commitWatch: CommitWatch
   readonly #stores: Stores
   #isReading = false
@@ -119,6 +121,11 @@ export class Group {
   get isBusy(): boolean {
     if (this.isMuted || this.#stores.oldest !== undefined || this.#reads.waiting > 0) return true
     return this.#raft.hasReady()
+  }
+
+  /** This voter still lacks entries that were committed before it heard from a leader. Few entries may be many bytes. */
+  get lacksMissed(): boolean {
+    return this.#raft.commit < Math.min(this.#missedUpTo, this.leaderCommit)
   }
 
   get appliedIndex(): Index {
@@ -236,7 +243,11 @@ export class Group {
 
   receive(m: Message): void {
     if (this.isMuted && wakesOrVotes(m)) return
-    if (m.kind === 'append' && m.index <= this.#log.lastIndex()) this.leaderCommit = m.commit
+    if (m.kind === 'append' && m.index <= this.#log.lastIndex()) {
+      const isFirst = this.leaderCommit === 0
+      if (isFirst && this.#raft.voters.includes(this.#deps.node)) this.#missedUpTo = m.commit
+      this.leaderCommit = m.commit
+    }
     this.#raft.step(this.#stores.admitted(m))
     this.#deps.dirty(this, confirmsRead(m))
   }

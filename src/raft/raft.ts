@@ -240,6 +240,10 @@ export class Raft {
     return outgoing.length === 0 ? voters : [...new Set([...voters, ...outgoing])]
   }
 
+  get commit(): Index {
+    return this.#core.log.committed
+  }
+
   status(): RaftStatus {
     return statusOf(this.#core)
   }

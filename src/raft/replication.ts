@@ -35,8 +35,8 @@ function sendAppendsTo(core: Core, leader: LeaderState, peer: Progress): void {
     while (peer.next <= log.lastIndex && !peer.isPaused) {
       const room = roomFor(core, peer)
       if (room <= 0) break
-      const entries = log.slice(peer.next, log.lastIndex + 1, room)
-      sendAppend(core, peer, entries)
+      const isBare = peer.state === 'probe' && catchesUp(core, peer)
+      sendAppend(core, peer, isBare ? noEntries : log.slice(peer.next, log.lastIndex + 1, room))
     }
     if (owesEmptyAppend(core, leader, peer)) sendAppend(core, peer, noEntries)
   } catch (error) {
@@ -46,11 +46,19 @@ function sendAppendsTo(core: Core, leader: LeaderState, peer: Progress): void {
   }
 }
 
+/**
+ * True if the follower lacks committed entries, and the host bounds those. Its probes carry none: on a narrow link it must hear how
+ * far it is behind in all groups before the entries of one fill the line.
+ */
+function catchesUp({ config, log }: Core, peer: Progress): boolean {
+  return peer.next <= log.committed && config.catchUpBytes !== undefined
+}
+
 /** Bytes of entries that the next append may have. */
-function roomFor({ config, log }: Core, peer: Progress): number {
-  const { catchUpBytes, maxSizePerMsg } = config
-  if (peer.next > log.committed || catchUpBytes === undefined) return maxSizePerMsg
-  const window = catchUpBytes(peer.id)
+function roomFor(core: Core, peer: Progress): number {
+  const { catchUpBytes, maxSizePerMsg } = core.config
+  const window = catchesUp(core, peer) ? catchUpBytes?.(peer.id) : undefined
+  if (window === undefined) return maxSizePerMsg
   // In halves, so that the follower stores one while the other is on its way.
   return peer.inflights.bytes < window ? Math.min(window / 2, maxSizePerMsg) : 0
 }

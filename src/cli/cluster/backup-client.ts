@@ -9,6 +9,7 @@ import type { NewCut, PreparedRestore } from '../../backup/backups.ts'
 import type { BackupSource } from '../../backup/create.ts'
 import type { StoredFile } from '../../backup/manifest.ts'
 import { behindLastRow } from '../../backup/node-cuts.ts'
+import { PartSize } from '../../backup/part-size.ts'
 import type { RestoreTarget } from '../../backup/restore.ts'
 import { rowsIn } from '../../backup/row-facts.ts'
 import type { FileFacts } from '../../chat/ask.ts'
@@ -26,6 +27,8 @@ const keepByteMs = 0.02
 /** Longer than any election, ms. */
 const patienceMs = 15_000
 const retryMs = 200
+/** Heartbeats wait behind the entries of a restore for about so long, ms. No messages do: the cluster serves nobody yet. */
+const entrySlackMs = 500
 /** Between two tries of the files that could not be read, ms. */
 const filePauseMs = 3_000
 /** Nodes give up a cut that nobody reads for two minutes, and a place may take longer to list or to write. So it is touched this often, ms. */
@@ -173,6 +176,7 @@ export class EmptyCluster implements RestoreTarget {
   readonly #parts: ReturnType<typeof partsOf>
   /** By this the nodes tell two restores apart that run at once. */
   readonly #run = randomUUID()
+  readonly #entrySize = new PartSize(entrySlackMs)
   #path = ''
 
   constructor(admin: AdminClient) {
@@ -184,8 +188,14 @@ export class EmptyCluster implements RestoreTarget {
     return (await this.#parts.call('POST', this.#path)).body as PreparedRestore
   }
 
+  get entryBytes(): number {
+    return this.#entrySize.bytes
+  }
+
   async put(partition: GroupId, rows: Uint8Array): Promise<void> {
+    const [asked, began] = [this.entryBytes, performance.now()]
     await this.#parts.call('POST', `${this.#path}/partitions/${partition}?run=${this.#run}`, rows)
+    this.#entrySize.arrived(asked, rows.length, performance.now() - began)
   }
 
   async file(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void> {
