@@ -165,13 +165,8 @@ export class Backups {
     }
   }
 
-  /** Rows of a partition of the cut: about `maxBytes`, and fewer at first and on a narrow link. Throws BackupFailed if they cannot be had any more. */
-  async rows(
-    id: CutId,
-    partition: GroupId,
-    after: Uint8Array | null,
-    maxBytes = Infinity,
-  ): Promise<RowsPage> {
+  /** The next rows of a partition of the cut: fewer at first, and on a narrow link. Throws BackupFailed if they cannot be had any more. */
+  async rows(id: CutId, partition: GroupId, after: Uint8Array | null): Promise<RowsPage> {
     const { clock } = this.#deps
     const cut = this.#known.get(id)
     const node = cut?.places.get(partition)
@@ -182,7 +177,7 @@ export class Backups {
     const size = cut.pageSizes.get(node) ?? new PartSize(pageSlackMs)
     cut.pageSizes.set(node, size)
     const [asked, began] = [size.bytes, clock.monotonic()]
-    const request = ['rows', id, partition, after, Math.min(asked, maxBytes)] as const
+    const request = ['rows', id, partition, after, asked] as const
     const [rows, next, readMs = 0] = (await this.#askOne(node, request, readAnswerMs)) as TimedPage
     size.arrived(asked, rows.length, clock.monotonic() - began - readMs)
     return [rows, next]

@@ -141,6 +141,22 @@ test.each([
   expect(readiness({}, sources).ready).toBe(ready)
 })
 
+test.each([
+  ['waits for them', {}, false],
+  ['has a full disk, which may refuse them', { space: { reason: 'full' } }, true],
+  ['is the last voter that is up', { peers: { isUp: () => false } }, true],
+])('P8: a node lacks a few entries of what it has missed, and %s', (_, changes, ready) => {
+  const conf = { voters: [1, 2, 3], outgoing: [], ...noLearners }
+  const groups = {
+    ...well,
+    get: (id: number) => (id === 0 ? metaWith([1]) : { status: () => ({ config: conf }) }),
+    statuses: () => [{ group: 1, lag: 3, lacksMissed: true, stuck: null, voters: conf.voters }],
+  }
+  const reports = () => new Map([[1, { leads: [{ group: 0, members: [] }] }]])
+  const sources = { groups, reports, ...changes } as unknown as NodeFactsDeps
+  expect(readiness({}, sources).ready).toBe(ready)
+})
+
 test('a node that has started waits a moment to hear what it has missed', () => {
   let now = 10_000
   const statuses = () => [{ group: 1, lead: 2, lag: null, stuck: null, voters: [1, 2, 3] }]

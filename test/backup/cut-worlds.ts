@@ -4,6 +4,7 @@ import { createBackup } from '../../src/backup/create.ts'
 import { eraseFromBackup } from '../../src/backup/erase.ts'
 import { findMends } from '../../src/backup/mending.ts'
 import { NewPlaces } from '../../src/backup/new-places.ts'
+import type { RowsPage } from '../../src/backup/cut-messages.ts'
 import { NodeCuts } from '../../src/backup/node-cuts.ts'
 import { Repository } from '../../src/backup/repository.ts'
 import { restoreBackup } from '../../src/backup/restore.ts'
@@ -103,11 +104,22 @@ export function cutter(world: World, dice: Dice): () => Promise<Rows> {
   return async () => {
     const backups = dice.pick(all)
     const { id } = await backups.cut()
-    const pages = idsOf(world).map((partition) => backups.rows(id, partition, null, Infinity))
+    const pages = idsOf(world).map((partition) => allRows(backups, id, partition))
     await Promise.allSettled(pages)
     await backups.end(id)
-    return (await Promise.all(pages)).map(([page]) => rowsIn(page))
+    return Promise.all(pages)
   }
+}
+
+export async function allRows(backups: Backups, cut: string, partition: number): Promise<Effect[]> {
+  const rows: Effect[] = []
+  let after: Uint8Array | null = null
+  do {
+    const page: RowsPage = await backups.rows(cut, partition, after)
+    rows.push(...rowsIn(page[0]))
+    after = page[1]
+  } while (after !== null)
+  return rows
 }
 
 /** Each backup builds on the one before. */

@@ -16,6 +16,7 @@ import { RestoreMarks } from '../../src/partition/restore-marks.ts'
 import { silentLogger } from '../../src/ports.ts'
 import type { StoreSnapshot } from '../../src/store/store.ts'
 import { account, Client, partitions, World } from '../topic/world.ts'
+import { allRows } from './cut-worlds.ts'
 
 const uid = userIdFromBigInt(77n)
 
@@ -83,9 +84,9 @@ async function faultsOf(seed: number, gate: 'holds' | 'only pretends'): Promise<
   const { id } = await taking
   const check = new CutCheck()
   for (let partition = 1; partition <= partitions; partition++) {
-    const reading = backups.rows(id, partition, null, 1e9)
-    await world.settle(50)
-    for (const row of rowsIn((await reading)[0])) check.take(partition, row)
+    const reading = allRows(backups, id, partition)
+    await world.settle(200)
+    for (const row of await reading) check.take(partition, row)
   }
   expect(made).toBeGreaterThan(100)
   return check.faults()
@@ -112,7 +113,7 @@ test('a node keeps its view while the partitions of others are read, and no long
   await world.settle(1_000)
   const { id } = await taking
   const read = async (partition: number): Promise<string> => {
-    const reading = backups.rows(id, partition, null, 1e9).then(() => 'read', String)
+    const reading = backups.rows(id, partition, null).then(() => 'read', String)
     await world.settle(50)
     return reading
   }
@@ -137,7 +138,7 @@ describe('a view and the disk', () => {
     const { id } = await taking
     const read = async (partition: number): Promise<string> => {
       await world.settle(500)
-      const reading = backups.rows(id, partition, null, 1e9).then(() => 'read', String)
+      const reading = backups.rows(id, partition, null).then(() => 'read', String)
       await world.settle(50)
       return reading
     }
@@ -183,7 +184,7 @@ test('a command keeps its cut while it lists a large place for minutes, but not 
     if (method !== 'GET') return { body: made }
     const [, partition, after] = /partitions\/(\d+)(?:\?after=(.*))?/.exec(path)!
     const from = after === undefined ? null : Buffer.from(after, 'base64url')
-    const [bytes] = await backups.rows(made.id, Number(partition), from, 1e9)
+    const [bytes] = await backups.rows(made.id, Number(partition), from)
     pages.push(bytes)
     return { bytes, next: null }
   }

@@ -200,7 +200,7 @@ describe('a restore', () => {
     const backups = backupsOf(world)
     const cut = await settled(backups.cut())
     for (const id of ids) {
-      const [rows] = await settled(backups.rows(cut.id, id, null, 1e9))
+      const [rows] = await settled(backups.rows(cut.id, id, null))
       expect(rowsIn(rows)).toHaveLength(backup.get(id)!.length)
     }
   })

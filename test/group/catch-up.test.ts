@@ -12,7 +12,12 @@ afterEach(() => {
 })
 
 /** Node 3 misses `count` entries in each group, and is started again. */
-async function missed(groups: number[], count: number, bytes: number): Promise<Cluster> {
+async function missed(
+  groups: number[],
+  count: number,
+  bytes: number,
+  bytesPerMs = Infinity,
+): Promise<Cluster> {
   const it = (cluster = await Cluster.start({ groups }))
   for (const id of groups) await it.write('first', id)
   const left = it.kill(3)
@@ -22,6 +27,7 @@ async function missed(groups: number[], count: number, bytes: number): Promise<C
     for (let n = 0; n < count; n++) group.propose(Buffer.alloc(bytes, 'x'), group.term)
     await it.write('last', id)
   }
+  Object.assign(it.lines, { narrowAt: 3, bytesPerMs })
   await it.boot(3, left)
   return it
 }
@@ -57,6 +63,33 @@ test('a node knows that it is behind before it has got the entries', async () =>
   it.isLost = () => false
   await it.time.advance(2_000)
   expect(seen()).toEqual({ isBehind: false, lags: [0, 0] })
+})
+
+test('P8: on a narrow link a node hears at once that it has missed a few large entries, and knows when it has them', async () => {
+  const groups = [1, 2, 3, 4]
+  const it = await missed(groups, 4, 256 * 1024, 250)
+  const here = groups.map((id) => it.group(3, id))
+  const ends = groups.map((id) => it.leader(id)!.host.get(id)!.status().commit)
+  const lacking = (): number => here.filter((group, i) => group.status().commit < ends[i]!).length
+  await it.time.advance(700)
+  expect(here.map((group) => group.lacksMissed)).toEqual([true, true, true, true])
+  expect(isBehind(here)).toBe(true)
+  for (let s = 0; s < 30; s++) {
+    await it.time.advance(1_000)
+    const told = it.node(3).host.statuses()
+    expect(told.filter(({ lacksMissed }) => lacksMissed)).toHaveLength(lacking())
+  }
+  expect([lacking(), isBehind(here)]).toEqual([0, false])
+})
+
+test('a node that had all that it missed lacks nothing of it when it falls back later', async () => {
+  const it = await missed([1], 4, 10)
+  await it.time.advance(1_000)
+  it.isLost = (_from, to, m) => to === 3 && m.entries.length > 0
+  const leader = it.group((await it.elected(1)).id, 1)
+  leader.propose(Buffer.from('later'), leader.term)
+  await it.time.advance(1_000)
+  expect(it.node(3).host.statuses()).toMatchObject([{ lag: 1, lacksMissed: false }])
 })
 
 test('groups share the window of each node, and the last one gets all of it', () => {

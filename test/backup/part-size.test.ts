@@ -1,0 +1,136 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { Prng } from '../../jepsen-lite/prng.ts'
+import { Backups } from '../../src/backup/backups.ts'
+import type { BackupsDeps } from '../../src/backup/backups.ts'
+import type { CutRequest } from '../../src/backup/cut-messages.ts'
+import { partBytes } from '../../src/backup/part-size.ts'
+import { restoreBackup } from '../../src/backup/restore.ts'
+import { tables } from '../../src/chat/tables.ts'
+import type { AdminClient } from '../../src/cli/cluster/admin-client.ts'
+import { EmptyCluster } from '../../src/cli/cluster/backup-client.ts'
+import { encodeEffects } from '../../src/partition/effect.ts'
+import { entityKey, rowKey } from '../../src/partition/rows.ts'
+import { silentLogger } from '../../src/ports.ts'
+
+const partitions = [1, 2, 3, 4]
+const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
+
+/** One line that all parts share, in faked time. */
+class Line {
+  /** For each part, how long a message would have waited behind it, ms. */
+  readonly waits: number[] = []
+  readonly sizes: number[] = []
+  #freeAt = 0
+
+  mbit: number
+  readonly #delayMs: () => number
+
+  constructor(mbit: number, delayMs = () => 40) {
+    this.mbit = mbit
+    this.#delayMs = delayMs
+    vi.useFakeTimers()
+    onTestFinished(() => void vi.useRealTimers())
+  }
+
+  async carry(bytes: number): Promise<void> {
+    const now = performance.now()
+    this.#freeAt = Math.max(this.#freeAt, now) + bytes / (this.mbit * 125)
+    this.waits.push(this.#freeAt - now)
+    this.sizes.push(bytes)
+    await pause(this.#freeAt - now + this.#delayMs())
+  }
+
+  /** The part of the time in which it carried something while `work` ran. */
+  async use(work: Promise<unknown>): Promise<number> {
+    const began = performance.now()
+    await Promise.all([work, vi.runAllTimersAsync()])
+    const bytes = this.sizes.reduce((sum, it) => sum + it, 0)
+    return bytes / (this.mbit * 125) / (performance.now() - began)
+  }
+}
+
+/** Reads so many pages of each partition from node 2, which takes `readMs` for one. */
+async function backUp(line: Line, pages: number, readMs = 0): Promise<void> {
+  const page = new Uint8Array(partBytes.most)
+  const rows = async (_cut: string, _partition: number, _after: null, bytes: number) => {
+    await pause(readMs)
+    return [page.subarray(0, bytes), null]
+  }
+  const backups: Backups = new Backups({
+    partitions: partitions.length,
+    cuts: { rows },
+    restorer: { unfinished: () => null },
+    members: () => [2],
+    nameOf: String,
+    ask: async (_to: number, request: CutRequest) => {
+      if (request[0] !== 'rows') return partitions.map((it) => [it, 1])
+      const answer = await backups.serve(request)
+      await line.carry(request[4])
+      return answer
+    },
+    clock: { now: Date.now, monotonic: () => performance.now() },
+    logger: silentLogger,
+  } as unknown as BackupsDeps)
+  const { id } = await backups.cut()
+  const read = async (partition: number): Promise<void> => {
+    for (let n = 0; n < pages; n++) await backups.rows(id, partition, null)
+  }
+  await Promise.all(partitions.map(read))
+}
+
+test.each([1, 4, 10, 100])(
+  'a backup fills a line of %i Mbit/s, and keeps its queue short',
+  async (mbit) => {
+    const line = new Line(mbit)
+    expect(await line.use(backUp(line, 200))).toBeGreaterThan(0.9)
+    expect(Math.max(...line.waits)).toBeLessThan(mbit === 1 ? 800 : 350)
+  },
+)
+
+test.each([
+  ['a fast line', 1, 0],
+  ['a long one', 600, 0],
+  ['a node that pauses for its people', 1, 1_000],
+])('pages soon have their full size with %s', async (_, delayMs, readMs) => {
+  const line = new Line(1_000, () => delayMs)
+  await line.use(backUp(line, 10, readMs))
+  expect(line.sizes.slice(-8)).toEqual(Array(8).fill(partBytes.most))
+})
+
+test('pages grow again when the nodes stay late', async () => {
+  const random = new Prng(1)
+  const line: Line = new Line(1_000, () => (line.sizes.length < 40 ? 1 : 400 + random.below(50)))
+  await line.use(backUp(line, 40))
+  expect(Math.min(...line.sizes.slice(40))).toBe(partBytes.least)
+  expect(line.sizes.at(-1)).toBeGreaterThan(partBytes.most / 2)
+})
+
+test('pages shrink when their line becomes narrow', async () => {
+  const line: Line = new Line(1_000, () => ((line.mbit = line.sizes.length < 40 ? 1_000 : 4), 40))
+  await line.use(backUp(line, 100))
+  expect(Math.max(...line.waits.slice(60))).toBeLessThan(500)
+})
+
+test.each([
+  [2, 1_500],
+  [1_000, 100],
+])('a restore over %i Mbit/s holds up heartbeats for less than %i ms', async (mbit, mostMs) => {
+  const line = new Line(mbit)
+  const part = async (_method: string, _path: string, { body }: { body?: Uint8Array }) => {
+    await line.carry(body?.length ?? 0)
+    return { body: { partitions: partitions.length, isComplete: false } }
+  }
+  const value = new Uint8Array(2_000)
+  const key = (n: number) => rowKey(entityKey(`tag:${n}`), tables.self, new Uint8Array(0))
+  const chunk = encodeEffects(Array.from({ length: 2_000 }, (_, n) => ({ key: key(n), value })))
+  const restoring = restoreBackup(
+    { id: 'b', at: 0, files: [], partitions: partitions.map(() => ['chunk']) } as never,
+    { get: async () => chunk } as never,
+    new EmptyCluster({ part } as unknown as AdminClient),
+    { places: { of: (old: number) => old, mail: () => new Map() }, now: 0 },
+    { progress: () => {} },
+  )
+  await line.use(restoring)
+  expect(Math.max(...line.waits)).toBeLessThan(mostMs)
+  expect(Math.max(...line.sizes) >= partBytes.most).toBe(mbit > 100)
+})
