@@ -49,11 +49,11 @@ class Line {
   }
 }
 
-/** Reads so many pages of each partition from node 2, which takes `readMs` for one. */
+/** Reads so many pages of each partition from node 2, which takes `readMs` for a full one. */
 async function backUp(line: Line, pages: number, readMs = 0): Promise<void> {
   const page = new Uint8Array(partBytes.most)
   const rows = async (_cut: string, _partition: number, _after: null, bytes: number) => {
-    await pause(readMs)
+    await pause((readMs * bytes) / partBytes.most)
     return [page.subarray(0, bytes), null]
   }
   const backups: Backups = new Backups({

@@ -16,7 +16,7 @@ async function missed(
   groups: number[],
   count: number,
   bytes: number,
-  bytesPerMs = Infinity,
+  meanwhile: (it: Cluster) => Promise<void> = async () => {},
 ): Promise<Cluster> {
   const it = (cluster = await Cluster.start({ groups }))
   for (const id of groups) await it.write('first', id)
@@ -27,7 +27,7 @@ async function missed(
     for (let n = 0; n < count; n++) group.propose(Buffer.alloc(bytes, 'x'), group.term)
     await it.write('last', id)
   }
-  Object.assign(it.lines, { narrowAt: 3, bytesPerMs })
+  await meanwhile(it)
   await it.boot(3, left)
   return it
 }
@@ -67,7 +67,16 @@ test('a node knows that it is behind before it has got the entries', async () =>
 
 test('P8: on a narrow link a node hears at once that it has missed a few large entries, and knows when it has them', async () => {
   const groups = [1, 2, 3, 4]
-  const it = await missed(groups, 4, 256 * 1024, 250)
+  const it = await missed(groups, 4, 256 * 1024, async (it) => {
+    // New leaders do not know where its logs end, so it refuses their first appends.
+    for (const id of groups) {
+      const leader = it.leader(id)!.id
+      it.group(leader, id).transferLeader(3 - leader)
+      await it.time.until(() => it.leader(id)?.id === 3 - leader, 'the other one leads')
+      await it.write('after', id)
+    }
+    Object.assign(it.lines, { narrowAt: 3, bytesPerMs: 250 })
+  })
   const here = groups.map((id) => it.group(3, id))
   const ends = groups.map((id) => it.leader(id)!.host.get(id)!.status().commit)
   const lacking = (): number => here.filter((group, i) => group.status().commit < ends[i]!).length
