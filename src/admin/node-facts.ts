@@ -1,5 +1,4 @@
 import type { NodeConfig } from '../config/config.ts'
-import type { GroupStatus } from '../group/group-status.ts'
 import type { GroupHost } from '../group/group-host.ts'
 import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -34,16 +33,10 @@ import type { Identity } from '../config/identity.ts'
 import type { ScheduleFacts } from '../backup/schedule.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
 import type { VitalsReport } from './vitals.ts'
+import { CatchingUp } from './catching-up.ts'
 import { groupReport } from './group-report.ts'
 import { nodesReport } from './nodes-report.ts'
 import { downForAll, minorityReason } from './reach.ts'
-
-/** A group that lags behind its leader by fewer entries counts as caught up. */
-const maxLagEntries = 1_000
-/** Heartbeats come before the append that tells a node what it has missed. After its start it waits so long for that, ms. */
-const unknownLagMs = 1_000
-/** A node that has got no snapshot for so long after its start has all that it had missed, ms. */
-const noSnapshotMs = 30_000
 
 /** How long a group may have no leader before the node calls itself not ready, ms. Clients should stay for an election. */
 const leaderlessMs = 2_000
@@ -104,11 +97,15 @@ export class NodeFactsReader implements NodeFacts {
   #last = { isReady: false, until: -Infinity }
   /** When all groups first had a leader at the same time, or were lost, monotonic ms. Infinity: not yet. */
   #settledAt = Infinity
-  /** Until then snapshots bring what the node had missed when it started, monotonic ms. */
-  #startingUntil = Infinity
+  readonly #catchingUp: CatchingUp
 
   constructor(sources: NodeFactsDeps) {
     this.#of = sources
+    this.#catchingUp = new CatchingUp({
+      self: sources.identity.index,
+      groups: sources.groups,
+      isHopeless: (group) => sources.space.reason !== null || this.#areLost([group]),
+    })
     const leaderless = sources.metrics.gauge(
       'groups_leaderless',
       'Groups of which this node knows no leader, except partitions that wait to move here or away',
@@ -164,14 +161,8 @@ export class NodeFactsReader implements NodeFacts {
       list.push(`${leaderless.length} ${have} no leader that this node knows of`)
     }
     const statuses = groups.statuses('active')
-    const unknownLag = this.#settled && now < this.#settledAt + unknownLagMs ? Infinity : 0
-    // Nobody depends on a learner, and while partitions move here there always is one.
-    const behind = statuses.filter(
-      (it) =>
-        ((it.lag ?? unknownLag) > maxLagEntries || this.#awaitsMissed(it)) &&
-        it.voters.includes(identity.index),
-    )
-    if (behind.length > 0) reasons.push(`${behind.length} groups are catching up`)
+    const behind = this.#catchingUp.count(statuses, now, this.#settledAt)
+    if (behind > 0) reasons.push(`${behind} groups are catching up`)
     if (this.#awaitsSnapshots()) reasons.push('groups are catching up by snapshots')
     const { refilling } = groups
     const damaged = `${refilling} groups were damaged here, and wait for others to refill them`
@@ -332,18 +323,8 @@ export class NodeFactsReader implements NodeFacts {
     return this.#settledAt < Infinity
   }
 
-  /** A rolling restart must wait for these entries, unless they may never come: a full disk refuses snapshots. */
-  #awaitsMissed({ lacksMissed, group }: GroupStatus): boolean {
-    return lacksMissed && this.#of.space.reason === null && !this.#areLost([group])
-  }
-
-  /** Snapshots can take long. A rolling restart must wait for them, but a node that has long served clients goes on. */
   #awaitsSnapshots(): boolean {
-    const now = this.#of.clock.monotonic()
-    if (!this.#settled || now >= this.#startingUntil) return false
-    const awaits = this.#of.groups.isCatchingUpBySnapshots
-    if (awaits || this.#startingUntil === Infinity) this.#startingUntil = now + noSnapshotMs
-    return awaits
+    return this.#settled && this.#catchingUp.awaitsSnapshots(this.#of.clock.monotonic())
   }
 
   #look(): void {

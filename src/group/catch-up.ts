@@ -56,8 +56,8 @@ export function isBehind(groups: Iterable<Group>): boolean {
   for (const group of groups) {
     if (group.diskWatch.isSlow) return true
     if (group.lead === none) continue
-    if (group.lacksMissed) return true
-    lag += Math.max(0, group.leaderCommit - group.appliedIndex)
+    if (group.leaderCommit.lacksMissed) return true
+    lag += Math.max(0, group.leaderCommit.index - group.appliedIndex)
   }
   return lag > maxLagEntries
 }

@@ -12,7 +12,7 @@ export interface GroupStatus extends RaftStatus {
   readonly last: Index
   /** Committed entries that are not applied here, with those that its leader is still sending. Null: no leader has said yet. */
   readonly lag: number | null
-  /** As in Group. */
+  /** As in LeaderCommit. */
   readonly lacksMissed: boolean
   /** In a joint phase, the new voters. */
   readonly voters: readonly RaftId[]
@@ -27,10 +27,11 @@ export interface GroupStatus extends RaftStatus {
 export function groupStatusOf(group: Group): GroupStatus {
   const status = group.status()
   const [first, last] = [group.log.firstIndex(), group.log.lastIndex()]
-  const { id, isMuted, lacksMissed, opened, stuck, storedTerm } = group
+  const { id, isMuted, opened, stuck, storedTerm } = group
   const { voters } = status.config
-  const isKnown = group.isLeader || group.leaderCommit > 0
-  const lag = isKnown ? Math.max(status.commit, group.leaderCommit) - status.applied : null
+  const { index: leaderCommit, lacksMissed } = group.leaderCommit
+  const isKnown = group.isLeader || leaderCommit > 0
+  const lag = isKnown ? Math.max(status.commit, leaderCommit) - status.applied : null
   const more = {
     group: id,
     storedTerm,

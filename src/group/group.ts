@@ -16,6 +16,7 @@ import { CommitWatch } from './commit-watch.ts'
 import { DiskWatch } from './disk-watch.ts'
 import type { GroupDeps } from './group-deps.ts'
 import { bestHeir } from './heir.ts'
+import { LeaderCommit } from './leader-commit.ts'
 import { confirmsRead, wakesOrVotes } from './message-rules.ts'
 import type { ReadDone } from './reads.ts'
 import { Reads } from './reads.ts'
@@ -38,8 +39,7 @@ export class Group {
   opened = 0
   /** Set by Quiescence: nothing happens in the group, so it needs no ticks. */
   isQuiescent = false
-  /** The commit index of the last append that went on with this log. It may lie far beyond its end. 0: none came yet. */
-  leaderCommit: Index = 0
+  readonly leaderCommit = new LeaderCommit(this)
   readonly #deps: GroupDeps
   readonly #machine: StateMachine
   readonly #raft: Raft
@@ -54,8 +54,6 @@ export class Group {
   /** Index of the first entry of this leader's term, once it is committed. 0: not yet. */
   #leadsFrom: Index = 0
   #applied: Index
-  /** The first `leaderCommit`, if this node was a voter then. */
-  #missedUpTo: Index = 0
   readonly #commitWatch: CommitWatch
   readonly #stores: Stores
   #isReading = false
@@ -121,11 +119,6 @@ export class Group {
   get isBusy(): boolean {
     if (this.isMuted || this.#stores.oldest !== undefined || this.#reads.waiting > 0) return true
     return this.#raft.hasReady()
-  }
-
-  /** This voter still lacks entries that were committed before it heard from a leader. Few entries may be many bytes. */
-  get lacksMissed(): boolean {
-    return this.#raft.commit < Math.min(this.#missedUpTo, this.leaderCommit)
   }
 
   get appliedIndex(): Index {
@@ -243,11 +236,7 @@ export class Group {
 
   receive(m: Message): void {
     if (this.isMuted && wakesOrVotes(m)) return
-    if (m.kind === 'append' && m.index <= this.#log.lastIndex()) {
-      const isFirst = this.leaderCommit === 0
-      if (isFirst && this.#raft.voters.includes(this.#deps.node)) this.#missedUpTo = m.commit
-      this.leaderCommit = m.commit
-    }
+    if (m.kind === 'append' && m.index <= this.#log.lastIndex()) this.leaderCommit.heard(m.commit)
     this.#raft.step(this.#stores.admitted(m))
     this.#deps.dirty(this, confirmsRead(m))
   }

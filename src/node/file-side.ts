@@ -81,7 +81,7 @@ function committedOf(group: Group | undefined): number | undefined {
   if (group === undefined || group.isMuted) return undefined
   const { id, lead, config, commit } = group.status()
   const isVoter = lead !== noNode && config.voters.includes(id)
-  return isVoter ? Math.max(commit, group.leaderCommit) : undefined
+  return isVoter ? Math.max(commit, group.leaderCommit.index) : undefined
 }
 
 /**

@@ -240,10 +240,6 @@ export class Raft {
     return outgoing.length === 0 ? voters : [...new Set([...voters, ...outgoing])]
   }
 
-  get commit(): Index {
-    return this.#core.log.committed
-  }
-
   status(): RaftStatus {
     return statusOf(this.#core)
   }

@@ -20,9 +20,9 @@ export interface HttpDebtsDeps {
 /** Takes the work of one request, ms. */
 export interface HttpBill {
   /** True: the address is in debt, and `ms` were advanced to the user. Do not charge them, or a crowd could make that debt endless. */
-  goesAhead(ms: number): boolean
+  readonly goesAhead: (ms: number) => boolean
   /** As in HttpCall. */
-  pays(ms: number): Promise<void> | undefined
+  readonly pays: (ms: number) => Promise<void> | undefined
 }
 
 /**

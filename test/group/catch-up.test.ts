@@ -81,7 +81,7 @@ test('P8: on a narrow link a node hears at once that it has missed a few large e
   const ends = groups.map((id) => it.leader(id)!.host.get(id)!.status().commit)
   const lacking = (): number => here.filter((group, i) => group.status().commit < ends[i]!).length
   await it.time.advance(700)
-  expect(here.map((group) => group.lacksMissed)).toEqual([true, true, true, true])
+  expect(here.map((group) => group.leaderCommit.lacksMissed)).toEqual([true, true, true, true])
   expect(isBehind(here)).toBe(true)
   for (let s = 0; s < 30; s++) {
     await it.time.advance(1_000)

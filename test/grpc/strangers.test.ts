@@ -61,10 +61,8 @@ beforeEach(async () => {
     guard: () => {},
     withFile: (_: string, use: () => unknown) => use(),
     fileBill: () => ({
-      pays: (ms: number) => {
-        fileBills.push(ms)
-        return new Promise<void>((paid) => reads.debts.whenPaid('', paid))
-      },
+      pays: (ms: number) =>
+        new Promise<void>((paid) => (fileBills.push(ms), reads.debts.whenPaid('', paid))),
     }),
     takesClients: () => true,
     admits: () => refusal,
