@@ -12,8 +12,8 @@ const noSnapshotMs = 30_000
 
 export interface CatchingUpDeps {
   readonly self: NodeIndex
-  readonly groups: Pick<GroupHost, 'isCatchingUpBySnapshots'>
-  /** True if what a group lacks may never come: its other voters are down, or the disk is full and refuses snapshots. */
+  readonly groups: Pick<GroupHost, 'snapshotSink'>
+  /** True if what a group lacks may never come: its other voters are down, or the disk has no room for snapshots. */
   isHopeless(group: GroupId): boolean
 }
 
@@ -39,7 +39,7 @@ export class CatchingUp {
   /** Snapshots can take long, so a node that has long served clients goes on. Ask often, from when all groups have had a leader. */
   awaitsSnapshots(now: number): boolean {
     if (now >= this.#startingUntil) return false
-    const awaits = this.#deps.groups.isCatchingUpBySnapshots
+    const awaits = this.#deps.groups.snapshotSink.isCatchingUp
     if (awaits || this.#startingUntil === Infinity) this.#startingUntil = now + noSnapshotMs
     return awaits
   }

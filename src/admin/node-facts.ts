@@ -104,7 +104,10 @@ export class NodeFactsReader implements NodeFacts {
     this.#catchingUp = new CatchingUp({
       self: sources.identity.index,
       groups: sources.groups,
-      isHopeless: (group) => sources.space.reason !== null || this.#areLost([group]),
+      isHopeless: (group) =>
+        sources.space.reason !== null ||
+        sources.groups.snapshotSink.hasLackedSpace ||
+        this.#areLost([group]),
     })
     const leaderless = sources.metrics.gauge(
       'groups_leaderless',

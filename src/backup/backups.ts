@@ -178,8 +178,9 @@ export class Backups {
     cut.pageSizes.set(node, size)
     const [asked, began] = [size.bytes, clock.monotonic()]
     const request = ['rows', id, partition, after, asked] as const
-    const [rows, next, readMs = 0] = (await this.#askOne(node, request, readAnswerMs)) as TimedPage
-    size.arrived(asked, rows.length, clock.monotonic() - began - readMs)
+    const [rows, next, readMs] = (await this.#askOne(node, request, readAnswerMs)) as TimedPage
+    // The pauses of an older node would look like a narrow link, and it makes them after small pages, too.
+    size.arrived(asked, rows.length, readMs === undefined ? 0 : clock.monotonic() - began - readMs)
     return [rows, next]
   }
 

@@ -9,6 +9,7 @@ import type { RestoreMarks, UnfinishedRestore } from '../partition/restore-marks
 import { backupRange, dueRowFor, restoringKey } from '../partition/rows.ts'
 import type { Timers } from '../ports.ts'
 import type { Index, Term } from '../raft/entry.ts'
+import type { RaftStatus } from '../raft/status.ts'
 import type { Store } from '../store/store.ts'
 import type { LedPartitions, PutResult, RestoreState } from './cut-messages.ts'
 
@@ -20,6 +21,7 @@ export interface RestoredGroup {
   readonly term: Term
   /** 0: unknown. */
   readonly lead: number
+  status(): Pick<RaftStatus, 'progress'>
   propose(data: Uint8Array, term: Term): { index: Index; term: Term } | { error: string }
 }
 
@@ -59,6 +61,9 @@ export function completeMark(backup: string): string {
 
 /** A commit takes ms; if it takes this long the group has no majority, ms. */
 const commitMs = 8_000
+/** A put waits so long for the followers that its commit did not need, and looks at them this often, ms. Above: it goes on without. */
+const followersMs = 3_000
+const lookEveryMs = 5
 /** Partitions that `prepare` looks at together. One after the other, thousands would take longer than its caller waits. */
 const readsAtOnce = 64
 
@@ -139,7 +144,9 @@ export class Restorer {
     const isThere = await this.#applied(partition, proposed.index)
     this.#deps.marks.note(id, await this.#markRow(id))
     // What commits in the term of the proposal, at its index, is the proposal.
-    return isThere && group.isLeader && group.term === term ? true : 0
+    if (!isThere || !group.isLeader || group.term !== term) return 0
+    await this.#replicated(group, proposed.index)
+    return true
   }
 
   /** Takes away the marks of the restore. Returns the partitions that this node serves then. */
@@ -179,6 +186,17 @@ export class Restorer {
     const gte = Buffer.concat([prefix, backupRange.gte])
     const lt = Buffer.concat([prefix, backupRange.lt])
     return (await this.#deps.store.range({ gte, lt, limit: 1 })).length === 0
+  }
+
+  /** A restore at the pace of the majority would fill the link of a slower node, and the partitions that it leads would stand still. */
+  async #replicated(group: RestoredGroup, index: Index): Promise<void> {
+    const isOnItsWay = (): boolean =>
+      Object.values(group.status().progress).some(
+        ({ state, match }) => state === 'replicate' && match < index,
+      )
+    for (let ms = 0; ms < followersMs && isOnItsWay(); ms += lookEveryMs) {
+      await new Promise<void>((look) => void this.#deps.timers.after(lookEveryMs, look))
+    }
   }
 
   #applied(partition: Partition, index: Index): Promise<boolean> {

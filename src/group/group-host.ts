@@ -267,9 +267,9 @@ export class GroupHost {
     return [...this.#groups.values()].filter((group) => group.isMuted).length
   }
 
-  /** Groups in which this node votes have missed so much that they get snapshots. */
-  get isCatchingUpBySnapshots(): boolean {
-    return this.#sink.isCatchingUp
+  /** About the snapshots that this node gets. */
+  get snapshotSink(): Pick<SnapshotSink, 'isCatchingUp' | 'hasLackedSpace'> {
+    return this.#sink
   }
 
   /** The leader of each group, as far as this node knows. 0: none. */

@@ -160,6 +160,10 @@ export class SnapshotSink {
       )
   }
 
+  get hasLackedSpace(): boolean {
+    return this.#hasLackedSpace
+  }
+
   /** True while this node gets snapshots of groups that count on it for a majority, also between two of them. Not if they do not fit. */
   get isCatchingUp(): boolean {
     if (this.#hasLackedSpace) return false

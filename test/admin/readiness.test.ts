@@ -16,6 +16,7 @@ const noLearners = { learners: [], learnersNext: [] }
 const well = {
   get: () => metaWith([1]),
   refilling: 0,
+  snapshotSink: { isCatchingUp: false, hasLackedSpace: false },
   leaders: () => new Map([[0, 1]]),
   statuses: () => [{ group: 0, lead: 1, lag: 0, stuck: null }],
 }
@@ -144,11 +145,13 @@ test.each([
 test.each([
   ['waits for them', {}, false],
   ['has a full disk, which may refuse them', { space: { reason: 'full' } }, true],
+  ['had no room for a snapshot', { snapshotSink: { hasLackedSpace: true } }, true],
   ['is the last voter that is up', { peers: { isUp: () => false } }, true],
 ])('P8: a node lacks a few entries of what it has missed, and %s', (_, changes, ready) => {
   const conf = { voters: [1, 2, 3], outgoing: [], ...noLearners }
   const groups = {
     ...well,
+    ...changes,
     get: (id: number) => (id === 0 ? metaWith([1]) : { status: () => ({ config: conf }) }),
     statuses: () => [{ group: 1, lag: 3, lacksMissed: true, stuck: null, voters: conf.voters }],
   }
@@ -169,10 +172,10 @@ test('a node that has started waits a moment to hear what it has missed', () => 
 
 test('P8: a node that starts waits for the snapshots of what it has missed, and one that has long served goes on', () => {
   const time = new VirtualTime()
-  const groups = { ...well, isCatchingUpBySnapshots: false }
+  const groups = { ...well, snapshotSink: { isCatchingUp: false } }
   const facts = reader({}, { groups, clock: time, timers: time } as unknown as NodeFactsDeps)
   const reasonsAfter = (ms: number, isCatchingUp: boolean): readonly string[] => {
-    groups.isCatchingUpBySnapshots = isCatchingUp
+    groups.snapshotSink.isCatchingUp = isCatchingUp
     time.advance(ms)
     return facts.ready().reasons
   }

@@ -55,7 +55,13 @@ function restorerOf(world: World, node: WorldNode, ids: readonly number[]): Rest
   const held = ids.map((id) => {
     const group = world.groups[id]!
     const propose = (data: Uint8Array, term: number) => group.propose(node.index, data, term)
-    const led = { isLeader: true, lead: node.index, term: group.term, propose }
+    const led = {
+      isLeader: true,
+      lead: node.index,
+      term: group.term,
+      propose,
+      status: () => ({ progress: {} }),
+    }
     return { partition: node.partition(id), group: led }
   })
   return new Restorer({

@@ -50,7 +50,7 @@ class Line {
 }
 
 /** Reads so many pages of each partition from node 2, which takes `readMs` for a full one. */
-async function backUp(line: Line, pages: number, readMs = 0): Promise<void> {
+async function backUp(line: Line, pages: number, readMs = 0, isOld = false): Promise<void> {
   const page = new Uint8Array(partBytes.most)
   const rows = async (_cut: string, _partition: number, _after: null, bytes: number) => {
     await pause((readMs * bytes) / partBytes.most)
@@ -66,7 +66,7 @@ async function backUp(line: Line, pages: number, readMs = 0): Promise<void> {
       if (request[0] !== 'rows') return partitions.map((it) => [it, 1])
       const answer = await backups.serve(request)
       await line.carry(request[4])
-      return answer
+      return isOld ? (answer as unknown[]).slice(0, 2) : answer
     },
     clock: { now: Date.now, monotonic: () => performance.now() },
     logger: silentLogger,
@@ -88,12 +88,13 @@ test.each([1, 4, 10, 100])(
 )
 
 test.each([
-  ['a fast line', 1, 0],
-  ['a long one', 600, 0],
-  ['a node that pauses for its people', 1, 1_000],
-])('pages soon have their full size with %s', async (_, delayMs, readMs) => {
+  ['a fast line', 1, 0, false],
+  ['a long one', 600, 0, false],
+  ['a node that pauses for its people', 1, 1_000, false],
+  ['one of 0.3.45, which does not say so', 1, 1_000, true],
+])('pages soon have their full size with %s', async (_, delayMs, readMs, isOld) => {
   const line = new Line(1_000, () => delayMs)
-  await line.use(backUp(line, 10, readMs))
+  await line.use(backUp(line, 10, readMs, isOld))
   expect(line.sizes.slice(-8)).toEqual(Array(8).fill(partBytes.most))
 })
 

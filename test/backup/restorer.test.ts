@@ -13,6 +13,7 @@ import { encodeEffects } from '../../src/partition/effect.ts'
 import type { Effect } from '../../src/partition/effect.ts'
 import { RestoreMarks } from '../../src/partition/restore-marks.ts'
 import { backupRange, isEntityRow, restoringKey } from '../../src/partition/rows.ts'
+import type { PeerStatus } from '../../src/raft/status.ts'
 import { unwatchedSpace } from '../../src/store/free-space.ts'
 import { Seen } from '../peer/surroundings.ts'
 import { account, Client, partitions, World } from '../topic/world.ts'
@@ -26,6 +27,7 @@ let backup: Map<number, Effect[]>
 let world: World
 let restorer: Restorer
 let seen: Seen
+let progress: Record<number, PeerStatus>
 
 beforeEach(async () => {
   const first = new World(1)
@@ -58,6 +60,7 @@ beforeEach(async () => {
   world = new World(1)
   await world.start(1)
   seen = new Seen()
+  progress = {}
   restorer = restorerOf(world)
 })
 
@@ -69,6 +72,7 @@ function restorerOf(of: World): Restorer {
       group: {
         isLeader: true,
         lead: 1,
+        status: () => ({ progress }),
         get term() {
           return group.term
         },
@@ -203,6 +207,23 @@ describe('a restore', () => {
       const [rows] = await settled(backups.rows(cut.id, id, null))
       expect(rowsIn(rows)).toHaveLength(backup.get(id)!.length)
     }
+  })
+
+  test.each([
+    ['gets it after a second', 'replicate', 1_000, 1_000],
+    ['never answers', 'replicate', Infinity, 3_000],
+    ['is down', 'probe', Infinity, 0],
+  ])('keeps pace with a follower that %s', async (_, state, afterMs, waitsMs) => {
+    const follower = { state, match: 0 }
+    progress = { 2: follower as PeerStatus }
+    let isDone = false
+    void restorer.put(1, encodeEffects([mark])).then((result) => (isDone = result === true))
+    let ms = 0
+    for (const isWaiting = () => !isDone && ms < 10_000; isWaiting(); ms += 5) {
+      if (ms >= afterMs) follower.match = Infinity
+      await world.settle(5)
+    }
+    expect(Math.floor(ms / 500) * 500).toBe(waitsMs)
   })
 
   test('that runs twice: the slower run writes nothing into the cluster that the other has opened', async () => {

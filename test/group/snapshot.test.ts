@@ -42,7 +42,7 @@ test('so is one whose sender has fallen silent: the two that are left commit not
   const { id, left } = await leftBehind()
   for (let n = 0; n < 20; n++) await cluster.write('x'.repeat(25_000)) // two seconds at that rate
   const { host } = await cluster.boot(id, left)
-  await cluster.time.until(() => host.isCatchingUpBySnapshots, 'the first one begins')
+  await cluster.time.until(() => host.snapshotSink.isCatchingUp, 'the first one begins')
   const sender = (await cluster.elected()).id
   cluster.silentFrom = sender
   cluster.kill(sender)
@@ -54,13 +54,13 @@ test('P8: a voter knows that it is catching up while its snapshot arrives, and a
   const { id, left } = await leftBehind()
   for (let n = 0; n < 40; n++) await cluster.write('x'.repeat(25_000))
   const { host } = await cluster.boot(id, left)
-  await cluster.time.until(() => host.isCatchingUpBySnapshots, 'it knows', 1_000)
+  await cluster.time.until(() => host.snapshotSink.isCatchingUp, 'it knows', 1_000)
   await cluster.time.advance(2_000)
-  expect(host.isCatchingUpBySnapshots).toBe(true)
+  expect(host.snapshotSink.isCatchingUp).toBe(true)
   await caughtUp(id)
-  expect(host.isCatchingUpBySnapshots).toBe(true)
+  expect(host.snapshotSink.isCatchingUp).toBe(true)
   await cluster.time.advance(1_000)
-  expect(host.isCatchingUpBySnapshots).toBe(false)
+  expect(host.snapshotSink.isCatchingUp).toBe(false)
 })
 
 test('a voter whose disk was filled by a snapshot does not wait for the next try', async () => {
@@ -69,12 +69,12 @@ test('a voter whose disk was filled by a snapshot does not wait for the next try
   const { id, left } = await leftBehind()
   for (let n = 0; n < 40; n++) await cluster.write('x'.repeat(25_000))
   const { host } = await cluster.boot(id, left)
-  await cluster.time.until(() => host.isCatchingUpBySnapshots, 'it knows', 1_000)
+  await cluster.time.until(() => host.snapshotSink.isCatchingUp, 'it knows', 1_000)
   space.isFull = true
   await cluster.time.advance(2_000)
   space.isFull = false
   await cluster.time.advance(2_000)
-  expect(host.isCatchingUpBySnapshots).toBe(false)
+  expect([host.snapshotSink.isCatchingUp, host.snapshotSink.hasLackedSpace]).toEqual([false, true])
 })
 
 test('a follower whose store hangs does not keep snapshots from the others', async () => {
@@ -347,7 +347,7 @@ describe('members', () => {
     await cluster.boot(4)
     await change(step({ kind: 'add-learner', id: 4 }))
     await caughtUp(4)
-    expect(cluster.node(4).host.isCatchingUpBySnapshots).toBe(false) // no majority counts on a learner
+    expect(cluster.node(4).host.snapshotSink.isCatchingUp).toBe(false) // no majority counts on a learner
     await change(step({ kind: 'add-voter', id: 4 }))
     const first = await cluster.elected()
     const gone = first.id === 1 ? 2 : 1
