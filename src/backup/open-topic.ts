@@ -14,14 +14,16 @@ import { BackupUnusable } from './seal.ts'
 
 /** Takes the rows of a topic, as they are in a Raft entry. */
 export interface TopicTaker {
+  /** Rows that should go into the next part, bytes. Missing: as many as any part may have. */
+  readonly partBytes?: number
   /** `life`: 0 at first, and then what the last call returned. */
   messages(topic: TopicName, rows: Uint8Array, life: number): Promise<number>
   /** Rejects if the topic is there, or has been since its first messages came. */
   topic(topic: TopicName, rows: Uint8Array, life: number): Promise<void>
 }
 
-/** Rows that travel together, bytes. */
-const partBytes = 512 * 1024
+/** Rows that travel together at most, bytes. */
+const maxPartBytes = 512 * 1024
 /** What the fact for the list of one member takes in an entry at least, bytes. */
 const listFactBytes = 140
 /** The same, of the fact for a file that a message lists. */
@@ -81,6 +83,7 @@ export class OpenTopic {
     if (!this.#isWanted) return
     this.#messages.push(row)
     this.#bytes += effectBytes(row)
+    const partBytes = Math.min(maxPartBytes, this.#deps.to.partBytes ?? Infinity)
     if (this.#bytes >= partBytes) await this.#attempt(() => this.#send())
   }
 

@@ -81,10 +81,9 @@ export class Proxies {
     this.#attached = new AttachedTopics(deps)
     this.#pulls = new Pulls(
       {
-        now: () => clock.now(),
+        clock,
         hasOwner: ({ partition }) => calls.ownerOf(partition) !== 0,
-        page: (topic, attachment, low, high, took) =>
-          pullPage(calls, topic, attachment, low, high, took),
+        page: (...asked) => pullPage(calls, ...asked),
       },
       timers,
       deps.metrics,

@@ -5,7 +5,7 @@ import type { DataEvent } from '../chat/event.ts'
 import { clientTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { limits } from '../limits.ts'
-import type { Counter, Gauge, Metrics, Timers } from '../ports.ts'
+import type { Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import type { Attachment } from './attachment.ts'
 import type { IsDeleted } from './heard-deletions.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
@@ -29,16 +29,22 @@ export interface PulledPage {
  */
 export type Unpulled = 'denied' | 'too-large' | 'no-answer'
 
+/** The messages of [low, high), unless they have more than `maxBytes`. One message is never too large. */
+export interface WantedPage {
+  readonly low: number
+  readonly high: number
+  readonly maxBytes: number
+}
+
 export interface PullsDeps {
-  now(): number
+  readonly clock: Clock
   /** False while this node knows no owner of the topic. */
   hasOwner(topic: ProxyTopic): boolean
   /** Asks the owner, as this session. */
   page(
     topic: ProxyTopic,
     attachment: Attachment,
-    low: number,
-    high: number,
+    wanted: WantedPage,
     took: (page: PulledPage | Unpulled) => void,
   ): void
 }
@@ -50,6 +56,14 @@ export interface PullsDeps {
 const maxPages = 64
 /** Messages in a session's first page, while their size is unknown. */
 const firstPage = 16
+/** A page is meant to have at least so many bytes; the first no more. One that has `tooLargeTimes` as many as it was meant to is refused. */
+const leastPageBytes = 8 * 1024
+const tooLargeTimes = 4
+/**
+ * After a page that took longer the next is smaller, ms. On a narrow link the messages of everybody wait behind the pages, and one
+ * that misses its deadline has filled the line for nothing.
+ */
+const slowPageMs = 800
 /** Longest pause before a page that did not come, or had no owner, is tried again, ms. */
 const retryMs = 100
 
@@ -63,6 +77,8 @@ interface Pull {
   readonly visit: number
   /** How many numbers to ask for next. More than a page only while pages are empty. */
   size: number
+  /** What the next page is meant to have. */
+  bytes: number
 }
 
 /**
@@ -119,7 +135,7 @@ export class Pulls {
       this.#sessions.set(this.#lines.size)
     }
     const { visit } = attachment
-    line.pulls.set(topic.name, { topic, attachment, visit, size: firstPage })
+    line.pulls.set(topic.name, { topic, attachment, visit, size: firstPage, bytes: leastPageBytes })
     this.#next(sid)
   }
 
@@ -166,8 +182,12 @@ export class Pulls {
     line.isAsking = true
     this.#asking++
     const isDeleted = attachment.deletedFromNow()
-    this.#deps.page(topic, attachment, low, high, (answer) => {
+    const { clock } = this.#deps
+    const began = clock.monotonic()
+    const wanted = { low, high, maxBytes: tooLargeTimes * pull.bytes }
+    this.#deps.page(topic, attachment, wanted, (answer) => {
       const page = typeof answer === 'string' ? answer : withoutDeleted(answer, isDeleted)
+      fitToLine(pull, page, clock.monotonic() - began)
       this.#asking--
       line.isAsking = false
       if (this.#lines.get(sid) === line) this.#took(sid, line, pull, high, page)
@@ -201,7 +221,8 @@ export class Pulls {
     const name = clientTopicName(topic.name, uid, asChan)
     if (attachment.resumes && hidden.length > 0) {
       const deleted = clip(hidden, attachment.since + 1, high)
-      if (deleted.length > 0) subscriber.deliver(deletedMessage(name, deleted, this.#deps.now()))
+      if (deleted.length > 0)
+        subscriber.deliver(deletedMessage(name, deleted, this.#deps.clock.now()))
     }
     let bytes = 0
     for (const event of messages.toSorted((a, b) => a.seq - b.seq)) {
@@ -210,7 +231,7 @@ export class Pulls {
         sometimes(true, 'topic: a reader became slow within a page')
         return
       }
-      bytes += event.content.length + (event.head?.length ?? 0)
+      bytes += bytesOf(event)
       if (!attachment.takes(event)) continue
       subscriber.deliver(dataMessage(name, event, asChan, reactions?.get(event.seq)))
     }
@@ -220,7 +241,7 @@ export class Pulls {
     // Millions may be gone in a row: by retention, or by the leap of a restore. Or the reader may see none.
     if (messages.length === 0) return void (pull.size = Math.max(1, 2 * passed))
     const each = bytes / Math.max(messages.length, 1)
-    const fits = Math.floor(limits.historyPageBytes / Math.max(each, 1))
+    const fits = Math.floor(pull.bytes / Math.max(each, 1))
     pull.size = Math.max(1, Math.min(fits, 2 * pull.size, limits.maxHistoryPage))
   }
 
@@ -253,6 +274,23 @@ function isCurrent({ topic, attachment, visit }: Pull): boolean {
   const { subscriber, isBehind, isPaused } = attachment
   if (!isBehind || isPaused) return false
   return attachment.visit === visit && topic.sessions.get(subscriber.sid) === attachment
+}
+
+/** A page has come after `ms`, or has failed then. */
+function fitToLine(pull: Pull, page: PulledPage | Unpulled, ms: number): void {
+  if (typeof page === 'string') {
+    if (page !== 'no-answer' || ms <= slowPageMs) return
+    pull.size = 1
+    pull.bytes = leastPageBytes
+    return
+  }
+  const bytes = page.messages.reduce((sum, event) => sum + bytesOf(event), 0)
+  const fitting = Math.floor((bytes * slowPageMs) / Math.max(ms, 1))
+  pull.bytes = Math.max(leastPageBytes, Math.min(limits.historyPageBytes, fitting))
+}
+
+function bytesOf({ content, head }: DataEvent): number {
+  return content.length + (head?.length ?? 0)
 }
 
 function withoutDeleted(page: PulledPage, isDeleted: IsDeleted): PulledPage {

@@ -16,7 +16,7 @@ import type { IsDeleted } from './heard-deletions.ts'
 import { bytesOfMessages, bytesOfReactions } from './kept-pages.ts'
 import type { KeptPages } from './kept-pages.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
-import type { PulledPage, Unpulled } from './pulls.ts'
+import type { PulledPage, Unpulled, WantedPage } from './pulls.ts'
 import type { Subscriber } from './topics.ts'
 
 /** An attached session for which the edge reads more from the topic's owner. */
@@ -158,22 +158,18 @@ export function readAs(
   calls.begin(partition, caller, limits.requestDeadlineMs, 'again', payerOf(subscriber))
 }
 
-/** A larger page is refused, bytes. Pages with messages of ordinary size stay far below this. */
-const mostPulledBytes = 4 * limits.historyPageBytes
-
-/** Reads the messages of [low, high) for a session that is pulled. Calls `took` once. */
+/** Reads a page for a session that is pulled. Calls `took` once. */
 export function pullPage(
   calls: Calls,
   topic: ProxyTopic,
   { subscriber, asChan }: Attachment,
-  low: number,
-  high: number,
+  { low, high, maxBytes }: WantedPage,
   took: (page: PulledPage | Unpulled) => void,
 ): void {
   const reader = { topic: topic.name, partition: topic.partition, asChan, subscriber }
   const data = { since: low, before: high, limit: high - low }
   const more = subscriber.knowsReactions === true ? { withReactions: true } : {}
-  readAs(calls, reader, { what: ['data'], data, ...more }, mostPulledBytes, (answer) => {
+  readAs(calls, reader, { what: ['data'], data, ...more }, maxBytes, (answer) => {
     if (answer === null) return took('no-answer')
     const { parts, page } = answer
     const part = parts.find((found) => found.kind === 'history')

@@ -1,4 +1,5 @@
 import type { FileTaker } from '../../backup/lost-files.ts'
+import { PartSize } from '../../backup/part-size.ts'
 import { noRows } from '../../backup/single.ts'
 import type { RunningCluster, TopicsSince } from '../../backup/single.ts'
 import type { BackupManifest, StoredFile } from '../../backup/manifest.ts'
@@ -11,10 +12,14 @@ import { AdminRefused } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
 import { fetchFile, fileText, partsOf, sendFile } from './backup-client.ts'
 
+/** Messages wait behind the parts of a topic on a narrow link for about so long, ms. A part crosses two links. */
+const partSlackMs = 300
+
 /** The cluster that people use, as it takes single topics, users and files of a backup back. */
 export class ClusterInUse implements RunningCluster, FileTaker {
   readonly #parts: ReturnType<typeof partsOf>
   readonly #manifest: BackupManifest
+  readonly #partSize = new PartSize(partSlackMs)
 
   constructor(admin: AdminClient, manifest: BackupManifest) {
     this.#parts = partsOf(admin)
@@ -44,8 +49,14 @@ export class ClusterInUse implements RunningCluster, FileTaker {
     }
   }
 
+  get partBytes(): number {
+    return this.#partSize.bytes
+  }
+
   async messages(topic: TopicName, rows: Uint8Array, life: number): Promise<number> {
+    const [asked, began] = [this.partBytes, performance.now()]
     const answer = await this.#send(`topics/${topic}/messages?life=${life}`, rows)
+    this.#partSize.arrived(asked, rows.length, performance.now() - began)
     return typeof answer === 'number' ? answer : life // a node of 0.2.0 does not say it
   }
 
