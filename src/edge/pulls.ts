@@ -285,7 +285,8 @@ function fitToLine(pull: Pull, page: PulledPage | Unpulled, ms: number): void {
     return
   }
   const bytes = page.messages.reduce((sum, event) => sum + bytesOf(event), 0)
-  const fitting = Math.floor((bytes * slowPageMs) / Math.max(ms, 1))
+  // The owner also counts messages that are hidden from this reader, and an empty page may have had many.
+  const fitting = bytes === 0 ? 2 * pull.bytes : Math.floor((bytes * slowPageMs) / Math.max(ms, 1))
   pull.bytes = Math.max(leastPageBytes, Math.min(limits.historyPageBytes, fitting))
 }
 
