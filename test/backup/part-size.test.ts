@@ -28,7 +28,7 @@ class Line {
   constructor(mbit: number, delayMs = () => 40) {
     this.mbit = mbit
     this.#delayMs = delayMs
-    vi.useFakeTimers()
+    vi.useFakeTimers({ loopLimit: 100_000 })
     onTestFinished(() => void vi.useRealTimers())
   }
 
@@ -49,8 +49,12 @@ class Line {
   }
 }
 
-/** Reads so many pages of each partition from node 2, which takes `readMs` for a full one. */
-async function backUp(line: Line, pages: number, readMs = 0, isOld = false): Promise<void> {
+/** Reads so many pages of each partition from some nodes, which take `readMs` for a full one. */
+async function backUp(
+  line: Line,
+  pages: number,
+  { readMs = 0, isOld = false, nodes = 1 } = {},
+): Promise<void> {
   const page = new Uint8Array(partBytes.most)
   const rows = async (_cut: string, _partition: number, _after: null, bytes: number) => {
     await pause((readMs * bytes) / partBytes.most)
@@ -60,10 +64,11 @@ async function backUp(line: Line, pages: number, readMs = 0, isOld = false): Pro
     partitions: partitions.length,
     cuts: { rows },
     restorer: { unfinished: () => null },
-    members: () => [2],
+    members: () => Array.from({ length: nodes }, (_, n) => n),
     nameOf: String,
-    ask: async (_to: number, request: CutRequest) => {
-      if (request[0] !== 'rows') return partitions.map((it) => [it, 1])
+    ask: async (to: number, request: CutRequest) => {
+      if (request[0] !== 'rows')
+        return partitions.filter((it) => it % nodes === to).map((it) => [it, 1])
       const answer = await backups.serve(request)
       await line.carry(request[4])
       return isOld ? (answer as unknown[]).slice(0, 2) : answer
@@ -94,8 +99,19 @@ test.each([
   ['one of 0.3.45, which does not say so', 1, 1_000, true],
 ])('pages soon have their full size with %s', async (_, delayMs, readMs, isOld) => {
   const line = new Line(1_000, () => delayMs)
-  await line.use(backUp(line, 10, readMs, isOld))
+  await line.use(backUp(line, 10, { readMs, isOld }))
   expect(line.sizes.slice(-8)).toEqual(Array(8).fill(partBytes.most))
+})
+
+test.each([
+  [2, 2],
+  [2, 10],
+  [4, 2],
+  [4, 10],
+])('%i nodes that share a line of %i Mbit/s do not outbid each other', async (nodes, mbit) => {
+  const line = new Line(mbit)
+  await line.use(backUp(line, 1_000, { nodes }))
+  expect(Math.max(...line.waits)).toBeLessThan(700)
 })
 
 test('pages grow again when the nodes stay late', async () => {
