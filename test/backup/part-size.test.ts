@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { Backups } from '../../src/backup/backups.ts'
 import type { BackupsDeps } from '../../src/backup/backups.ts'
@@ -11,15 +11,16 @@ import { EmptyCluster } from '../../src/cli/cluster/backup-client.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
 import { silentLogger } from '../../src/ports.ts'
+import { VirtualTime } from '../group/virtual-time.ts'
 
 const partitions = [1, 2, 3, 4]
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 
-/** One line that all parts share, in faked time. */
+/** One line that all parts share, in virtual time. */
 class Line {
   /** For each part, how long a message would have waited behind it, ms. */
   readonly waits: number[] = []
   readonly sizes: number[] = []
+  readonly time = new VirtualTime()
   #freeAt = 0
 
   mbit: number
@@ -28,24 +29,26 @@ class Line {
   constructor(mbit: number, delayMs = () => 40) {
     this.mbit = mbit
     this.#delayMs = delayMs
-    vi.useFakeTimers({ loopLimit: 100_000 })
-    onTestFinished(() => void vi.useRealTimers())
+  }
+
+  pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.time.after(ms, resolve))
   }
 
   async carry(bytes: number): Promise<void> {
-    const now = performance.now()
+    const now = this.time.monotonic()
     this.#freeAt = Math.max(this.#freeAt, now) + bytes / (this.mbit * 125)
     this.waits.push(this.#freeAt - now)
     this.sizes.push(bytes)
-    await pause(this.#freeAt - now + this.#delayMs())
+    await this.pause(this.#freeAt - now + this.#delayMs())
   }
 
   /** The part of the time in which it carried something while `work` ran. */
   async use(work: Promise<unknown>): Promise<number> {
-    const began = performance.now()
-    await Promise.all([work, vi.runAllTimersAsync()])
+    const ended = work.then(() => this.time.monotonic())
+    const [tookMs] = await Promise.all([ended, this.time.advance(3_600_000)])
     const bytes = this.sizes.reduce((sum, it) => sum + it, 0)
-    return bytes / (this.mbit * 125) / (performance.now() - began)
+    return bytes / (this.mbit * 125) / tookMs
   }
 }
 
@@ -57,7 +60,7 @@ async function backUp(
 ): Promise<void> {
   const page = new Uint8Array(partBytes.most)
   const rows = async (_cut: string, _partition: number, _after: null, bytes: number) => {
-    await pause((readMs * bytes) / partBytes.most)
+    await line.pause((readMs * bytes) / partBytes.most)
     return [page.subarray(0, bytes), null]
   }
   const backups: Backups = new Backups({
@@ -73,7 +76,7 @@ async function backUp(
       await line.carry(request[4])
       return isOld ? (answer as unknown[]).slice(0, 2) : answer
     },
-    clock: { now: Date.now, monotonic: () => performance.now() },
+    clock: line.time,
     logger: silentLogger,
   } as unknown as BackupsDeps)
   const { id } = await backups.cut()
@@ -143,7 +146,7 @@ test.each([
   const restoring = restoreBackup(
     { id: 'b', at: 0, files: [], partitions: partitions.map(() => ['chunk']) } as never,
     { get: async () => chunk } as never,
-    new EmptyCluster({ part } as unknown as AdminClient),
+    new EmptyCluster({ part } as unknown as AdminClient, () => line.time.monotonic()),
     { places: { of: (old: number) => old, mail: () => new Map() }, now: 0 },
     { progress: () => {} },
   )

@@ -25,6 +25,7 @@ function leadingOne() {
     isQuiescent: true,
     isMuted: false,
     diskWatch: {},
+    leaderCommit: { index: 0, lacksMissed: false },
     log: { conf: null },
     status: () => status,
   }
@@ -155,6 +156,7 @@ test('a removal is judged by what the groups of this node are now, not at its la
     isQuiescent: true,
     log: {},
     diskWatch: {},
+    leaderCommit: { index: 0, lacksMissed: false },
     status: () => status,
   }
   let judgedBy = (): ReadonlyMap<number, NodeReport> => new Map()

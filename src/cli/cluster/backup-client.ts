@@ -177,10 +177,12 @@ export class EmptyCluster implements RestoreTarget {
   /** By this the nodes tell two restores apart that run at once. */
   readonly #run = randomUUID()
   readonly #entrySize = new PartSize(entrySlackMs)
+  readonly #monotonic: () => number
   #path = ''
 
-  constructor(admin: AdminClient) {
+  constructor(admin: AdminClient, monotonic = () => performance.now()) {
     this.#parts = partsOf(admin)
+    this.#monotonic = monotonic
   }
 
   async prepare(backup: string): Promise<PreparedRestore> {
@@ -193,9 +195,9 @@ export class EmptyCluster implements RestoreTarget {
   }
 
   async put(partition: GroupId, rows: Uint8Array): Promise<void> {
-    const [asked, began] = [this.entryBytes, performance.now()]
+    const [asked, began] = [this.entryBytes, this.#monotonic()]
     await this.#parts.call('POST', `${this.#path}/partitions/${partition}?run=${this.#run}`, rows)
-    this.#entrySize.arrived(asked, rows.length, performance.now() - began)
+    this.#entrySize.arrived(asked, rows.length, this.#monotonic() - began)
   }
 
   async file(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void> {
