@@ -119,6 +119,17 @@ export interface Queues {
 
 export const noQueues: Queues = { watch: () => ({ ended() {} }) }
 
+/** The way of this node's messages to one other node. */
+export interface Link {
+  /** The shortest round trip of late, ms. Undefined if none is known. */
+  readonly leastRttMs: number | undefined
+  /**
+   * Calls `then` once, never at once: when all that was posted so far has arrived, or with false when the link has broken.
+   * Returns false, and never calls, if the link is not up.
+   */
+  whenArrived(then: (hasArrived: boolean) => void): boolean
+}
+
 /** A certificate with its private key, PEM. */
 export interface TlsCredentials {
   /** The node's certificate, then those that lead to the authority. */

@@ -7,7 +7,6 @@ import { partitionOf } from '../ids/routing-key.ts'
 import { meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { limits } from '../limits.ts'
 import type { Clock, Metrics, Timers } from '../ports.ts'
 import { payerOf } from './addressee.ts'
 import type { Answer } from './answer.ts'
@@ -29,7 +28,7 @@ import { searchTopic, searchTopics, unreadableTopic } from './message-search.ts'
 import type { MessageSearch } from './message-search.ts'
 import { neededList, readable } from './phone-apps.ts'
 import type { Proxies } from './proxies.ts'
-import { readAs, refusalIn } from './reads.ts'
+import { readAs, refusalIn, usualPage } from './reads.ts'
 import type { FirstPage, ReadAnswer, TopicReader } from './reads.ts'
 import type { Addressee } from './render.ts'
 import { ctrlMessage, metaMessage, replyMessage, noOwnerMessage } from './render.ts'
@@ -348,7 +347,7 @@ export class Answering {
     ifUnreadable: ReadAnswer | null = null,
   ): Promise<ReadAnswer | null> {
     return new Promise((took) =>
-      readAs(this.#deps.calls, reader, query, limits.historyPageBytes, (answer, why) =>
+      readAs(this.#deps.calls, reader, query, usualPage, (answer, why) =>
         took(why === 'internal' ? ifUnreadable : answer),
       ),
     )

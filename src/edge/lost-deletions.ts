@@ -2,13 +2,13 @@ import { R } from '../chat/access-mode.ts'
 import type { SeqRange } from '../chat/command.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { FairQueue, limits } from '../limits.ts'
+import { FairQueue } from '../limits.ts'
 import type { EndTask } from '../limits.ts'
 import type { Metrics, Timers } from '../ports.ts'
 import type { MemberModes } from '../wire/topic-messages.ts'
 import type { Calls } from './calls.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
-import { readAs } from './reads.ts'
+import { readAs, usualPage } from './reads.ts'
 
 /** Questions for lost deletions that a node has under way. Above: they wait, one for each user and topic, and partitions take turns. */
 const maxQuestions = 16
@@ -97,7 +97,7 @@ export class LostDeletions {
     const { subscriber, asChan } = attachment
     const reader = { topic: proxy.name, partition: proxy.partition, asChan, subscriber }
     const query = { what: ['del'], del: { since } } as const
-    readAs(this.#deps.calls, reader, query, limits.historyPageBytes, (answer) => {
+    readAs(this.#deps.calls, reader, query, usualPage, (answer) => {
       done()
       if (answer === null)
         return void this.#deps.timers.after(askAgainMs, () => this.#enqueue(lost))

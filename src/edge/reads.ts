@@ -68,7 +68,7 @@ const maxUnpaid = 16
 /** A page of at most this size is kept however long it must wait, if the node has room, bytes. To read it again would cost more. */
 const smallPageBytes = 16 * 1024
 
-/** `dropped`: it came, but was not kept. Undefined: it did not come. */
+/** `dropped`: there was no room for it, here or on the link. Undefined: it did not come. */
 export type FirstPage = HistoryPage | 'dropped' | undefined
 
 /** An answer of which only the page of history is missing. Only that is asked for again. */
@@ -94,11 +94,12 @@ export class AwaitedPage {
   }
 
   /** `unpaid`: how many pieces of work wait for the debt of `payer`. */
-  take(page: HistoryPage | undefined, payer = '', unpaid = 0): void {
+  take(page: FirstPage, payer = '', unpaid = 0): void {
     const [resolve, reactions] = [this.#resolve, this.#reactions]
     this.#resolve = null
     this.#reactions = undefined
-    if (resolve === null || page === undefined) return resolve?.(undefined)
+    if (resolve === null) return
+    if (page === undefined || page === 'dropped') return resolve(page)
     if (this.#page === null) return resolve({ ...page, reactions })
     const bytes = bytesOfMessages(page.messages) + bytesOfReactions(reactions)
     const waitsLong = unpaid >= maxUnpaid && !this.#isSearch && bytes > smallPageBytes
@@ -116,6 +117,15 @@ export class AwaitedPage {
   }
 }
 
+/** As in `Request`. */
+interface PageBound {
+  readonly pageBytes: number
+  readonly isWhole: boolean
+}
+
+/** For a reader that goes on behind a page that was cut. */
+export const usualPage: PageBound = { pageBytes: limits.historyPageBytes, isWhole: false }
+
 /**
  * Sends a `{get}` to the topic's owner in the name of the session, so that its rights and deletions
  * apply and the owner confirms that it still is the owner. Calls `took` once; with null if no answer
@@ -125,7 +135,7 @@ export function readAs(
   calls: Calls,
   { topic, partition, asChan, subscriber }: TopicReader,
   query: GetQuery,
-  pageBytes: number,
+  { pageBytes, isWhole }: PageBound,
   took: (answer: ReadAnswer | null, why?: ErrorCode) => void,
 ): void {
   const { uid, level, sid } = subscriber
@@ -139,6 +149,8 @@ export function readAs(
       [uid, level, sid, asChan, true, principalOf(subscriber)],
       command,
       pageBytes,
+      calls.termOf(partition),
+      isWhole,
     ],
     answered: (m) => {
       if (m[0] === topicKinds.page) {
@@ -169,7 +181,8 @@ export function pullPage(
   const reader = { topic: topic.name, partition: topic.partition, asChan, subscriber }
   const data = { since: low, before: high, limit: high - low }
   const more = subscriber.knowsReactions === true ? { withReactions: true } : {}
-  readAs(calls, reader, { what: ['data'], data, ...more }, maxBytes, (answer) => {
+  const bound = { pageBytes: maxBytes, isWhole: true }
+  readAs(calls, reader, { what: ['data'], data, ...more }, bound, (answer) => {
     if (answer === null) return took('no-answer')
     const { parts, page } = answer
     const part = parts.find((found) => found.kind === 'history')

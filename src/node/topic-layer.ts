@@ -11,7 +11,7 @@ import { waitWhile } from '../limits.ts'
 import { TopicOwner } from '../owner/topic-owner.ts'
 import type { BootId } from '../peer/identity.ts'
 import { MainWriters } from '../placement/main-writers.ts'
-import type { Clock, Heap, Logger, Metrics, Timers } from '../ports.ts'
+import type { Clock, Heap, Link, Logger, Metrics, Timers } from '../ports.ts'
 import type { PublishSpans } from './publish-spans.ts'
 import { BusyTopics } from './busy-topics.ts'
 import { TopicTrace } from './topic-trace.ts'
@@ -30,6 +30,8 @@ export interface TopicLayerDeps {
   readonly post: Post
   /** Bytes that were posted to the node and have not left yet. */
   waitingBytes(node: NodeIndex): number
+  /** See PageWindowsDeps. */
+  linkTo?(node: NodeIndex): Link | undefined
   /** Missing or null: no publishes are traced for OpenTelemetry. */
   readonly spans?: PublishSpans | null
   /** The other members. */

@@ -113,7 +113,7 @@ export class Commands {
   /** Sends the outcome, and then the history that it names. */
   #answer(
     actor: Actor,
-    [, call, topic, , { kind }, pageBytes]: Request,
+    [, call, topic, , { kind }, pageBytes, , isWhole = false]: Request,
     partition: Partition,
     outcome: Outcome,
     term: Term,
@@ -129,7 +129,7 @@ export class Commands {
     else if (large.send(from, uid, message(outcome))) {
       for (const part of parts) {
         if (part.kind === 'history')
-          reads.history(actor, call, topic, partition, part, after, pageBytes)
+          reads.history(actor, call, topic, partition, part, after, { pageBytes, isWhole })
       }
     } else if (kind === 'get') refuse(from, call, topic, 'queue-full')
     else {

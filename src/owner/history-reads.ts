@@ -17,10 +17,12 @@ import type { Listing } from '../partition/listing.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { PartitionRows, PastMessage, PastPage } from '../partition/partition-rows.ts'
 import { entityKey } from '../partition/rows.ts'
-import type { Clock, Gauge, Logger, Metrics } from '../ports.ts'
+import type { Clock, Gauge, Logger } from '../ports.ts'
 import type { CatchUp, ListEntities, Page, PageMessage, Post } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { LargeAnswers } from './large-answers.ts'
+import { PageWindows } from './page-windows.ts'
+import type { PageWindowsDeps } from './page-windows.ts'
 
 /**
  * Reads a row that nobody has: only the confirmation that this node still owns the partition
@@ -46,11 +48,15 @@ interface OpenRead {
   readonly partition: Partition
 }
 
-export interface OwnerReadsDeps {
+export interface OwnerReadsDeps extends PageWindowsDeps {
   readonly post: Post
-  readonly clock: Clock
   readonly logger: Logger
-  readonly metrics: Metrics
+}
+
+/** What the edge has said about the page that it wants (see `Request`). */
+export interface PageTerms {
+  readonly pageBytes: number | undefined
+  readonly isWhole: boolean
 }
 
 type Find<T> = (rows: PartitionRows) => Promise<T>
@@ -65,6 +71,7 @@ type RefuseRead = (from: NodeIndex, call: number, partition: GroupId, why: Owner
 export class OwnerReads {
   readonly #post: Post
   readonly #large: LargeAnswers
+  readonly #windows: PageWindows
   readonly #refuse: RefuseRead
   readonly #logger: Logger
   readonly #clock: Clock
@@ -74,6 +81,7 @@ export class OwnerReads {
 
   constructor(deps: OwnerReadsDeps, large: LargeAnswers, refuse: RefuseRead) {
     this.#large = large
+    this.#windows = new PageWindows(deps)
     this.#post = deps.post
     this.#refuse = refuse
     this.#logger = deps.logger
@@ -95,11 +103,16 @@ export class OwnerReads {
     partition: Partition,
     part: HistoryPart,
     after: number,
-    pageBytes: number | undefined,
+    { pageBytes, isWhole }: PageTerms,
   ): void {
     const read: OpenRead = { from, call, partition }
-    const find = (rows: PartitionRows): Promise<PastPage> =>
-      rows.history(entityKey(topic), part, pageBytes)
+    // The bytes of a search are those that it reads, and few of them are sent.
+    const mayShrink = pageBytes !== undefined && !isWhole && part.search === undefined
+    const find = async (rows: PartitionRows): Promise<PastPage> => {
+      const most = mayShrink ? Math.min(pageBytes, this.#windows.pageBytes(from)) : pageBytes
+      const page = await rows.history(entityKey(topic), part, most)
+      return isWhole && page.cutAt !== null ? { ...page, messages: [] } : page
+    }
     const line = part.search === undefined ? this.#pages : this.#searches
     this.#read(read, after, this.#inTurn(line, topic, find), (page) => {
       if (page === null) this.#refuse(from, call, partition.id, 'queue-full')
@@ -242,8 +255,12 @@ export class OwnerReads {
       pageBytes === undefined
         ? [topicKinds.page, call, page]
         : [topicKinds.page, call, page, cutAt, bytes]
-    if (!this.#large.send(from, reader, answer))
-      this.#refuse(from, call, partition.id, 'queue-full')
+    const refuse = (): void => this.#refuse(from, call, partition.id, 'queue-full')
+    this.#windows.offer(from, reader, {
+      bytes: messages.reduce((sum, it) => sum + it.bytes, 0),
+      send: () => void (this.#large.send(from, reader, answer) || refuse()),
+      refuse,
+    })
   }
 
   #read<T>(read: OpenRead, after: number, find: Find<T>, then: (found: T) => void): void {

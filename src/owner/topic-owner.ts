@@ -35,10 +35,12 @@ import { OwnerTopics } from './owner-topics.ts'
 import type { Overhearers } from './owner-topics.ts'
 import { whenDelivered } from './delivery.ts'
 import { OwnerReads } from './history-reads.ts'
+import type { OwnerReadsDeps } from './history-reads.ts'
 import { Revocations } from './revocations.ts'
 import type { RevocationsDeps } from './revocations.ts'
 
-export interface TopicOwnerDeps extends RevocationsDeps, LargeAnswersDeps, Overhearers {
+export interface TopicOwnerDeps
+  extends RevocationsDeps, LargeAnswersDeps, OwnerReadsDeps, Overhearers {
   /** The number of partitions in the cluster. */
   readonly partitions: number
   /** The owner of a partition, as far as this node knows; node 0 if it knows of none. */

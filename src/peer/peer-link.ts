@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { sometimes } from '../assert.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
-import type { Cancel, Clock, Queues, Random, Timers } from '../ports.ts'
+import type { Cancel, Clock, Link, Queues, Random, Timers } from '../ports.ts'
 import { afterLookup } from '../tcp/name-lookups.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
@@ -57,7 +57,7 @@ export interface PeerLinkEvents {
  * direction between two nodes, and each can fail alone. It connects again and again until it is
  * closed.
  */
-export class PeerLink {
+export class PeerLink implements Link {
   readonly target: NodeIndex
   readonly #address: PeerAddress
   readonly #deps: LinkDeps
@@ -75,6 +75,8 @@ export class PeerLink {
   #roundTrips: RoundTrips
   /** Of the connection that is up. Null if nobody hears of its queue. */
   #probe: QueueProbe | null = null
+  /** Who waits for the answer to a ping, and when that was posted, monotonic ms. Oldest first. */
+  readonly #awaited: { readonly at: number; readonly tell: (hasArrived: boolean) => void }[] = []
   #whyLost: string | undefined
   /** How far the log of the peer had come at its last pong. It outlives connections. */
   #witnessed: LogReach | null = null
@@ -161,6 +163,14 @@ export class PeerLink {
     // This is only noted here. Otherwise a caller could be called back from inside `post`.
     this.#isOverfull = socket.waitingBytes > this.#deps.settings.maxQueueBytes
     return !this.#isOverfull
+  }
+
+  /** Its ping leaves with the next flush. */
+  whenArrived(tell: (hasArrived: boolean) => void): boolean {
+    const at = this.#deps.clock.monotonic()
+    if (!this.post([peerKinds.ping, at])) return false
+    this.#awaited.push({ at, tell })
+    return true
   }
 
   /** Writes what was posted. If too much waits, it drops everything and starts the link anew. */
@@ -294,6 +304,8 @@ export class PeerLink {
     // A pong without a question is a sign of life: the peer is receiving bytes.
     if (typeof asked !== 'number' || asked <= 0 || asked > now) return
     if (this.#probe?.answered(asked, now) === true) return
+    // Such a ping has waited behind much, so it tells nothing of the round trip.
+    if (asked >= (this.#awaited[0]?.at ?? Infinity)) return this.#awaited.shift()?.tell(true)
     const took = now - asked
     const isQuiet = this.#deps.lastBulk.at < asked
     if (this.#roundTrips.add(took, isQuiet)) this.#deps.report.slow(this.target, took)
@@ -318,5 +330,6 @@ export class PeerLink {
       this.#deps.report.lost(this.target, wasUp, why)
     }
     if (wasUp) this.#events.down(why)
+    for (const { tell } of this.#awaited.splice(0)) tell(false)
   }
 }

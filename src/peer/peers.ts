@@ -1,7 +1,7 @@
 import type { AddressInfo, Server } from 'node:net'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { afterLull } from '../ports.ts'
-import type { Cancel, Gauge, Logger, Metrics } from '../ports.ts'
+import type { Cancel, Gauge, Link, Logger, Metrics } from '../ports.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { BulkTable } from './bulk-table.ts'
 import type { BulkWriter } from './bulk-writer.ts'
@@ -263,9 +263,9 @@ export class Peers {
     return this.#peers.get(node)?.bytesHeard ?? 0
   }
 
-  /** Bytes that wait for the node. */
-  waitingBytes(node: NodeIndex): number {
-    return this.#peers.get(node)?.link.waitingBytes ?? 0
+  /** Undefined for this node itself, and for one that is no member. */
+  linkTo(node: NodeIndex): (Link & { readonly waitingBytes: number }) | undefined {
+    return this.#peers.get(node)?.link
   }
 
   /**

@@ -98,9 +98,11 @@ export type Request = readonly [
   topic: TopicName,
   actor: ActorTuple,
   command: Command,
-  /** How many bytes a page of history may have. It is cut behind the message that passes them. Missing: no bound. */
+  /** How many bytes a page of history may have. It is cut behind the message that passes them, on a narrow link sooner. Missing: no bound. */
   pageBytes?: number,
   term?: Term, // as in Interest; it counts only for `{sub}`
+  /** A page that was cut is of no use. So it is not cut sooner, and comes without its messages. Owners up to 0.3.46 send them. */
+  isWhole?: boolean,
 ]
 /** edge → owner: a publish. It is flat, because it is the most frequent message. */
 export type Publish = readonly [
