@@ -1,5 +1,4 @@
 import { performance } from 'node:perf_hooks'
-import type { EventLoopUtilization } from 'node:perf_hooks'
 import type { Clock, Timers } from '../ports.ts'
 
 /** A node that is busy with other work for this share of the time reads slowly for a backup. */
@@ -9,14 +8,27 @@ const backupShare = 0.025
 /** The longest pause after a page, ms for each byte that was asked for: a second for 1 MiB. So a backup goes on, whatever people do. */
 const maxPauseMsPerByte = 1_000 / 2 ** 20
 
+/** How long the event loop has worked and waited so far, ms. */
+interface LoopTimes {
+  readonly active: number
+  readonly idle: number
+}
+
 /** Lets one page after the other be read for backups, and makes pauses while people need the node. */
 export class BackupPace {
   readonly #clock: Pick<Clock, 'monotonic'>
   readonly #timers: Pick<Timers, 'after'>
   #last: Promise<unknown> = Promise.resolve()
-  #seen: EventLoopUtilization = performance.eventLoopUtilization()
+  readonly #loopTimes: () => LoopTimes
+  #seen: LoopTimes
 
-  constructor(clock: Pick<Clock, 'monotonic'>, timers: Pick<Timers, 'after'>) {
+  constructor(
+    clock: Pick<Clock, 'monotonic'>,
+    timers: Pick<Timers, 'after'>,
+    loopTimes = (): LoopTimes => performance.eventLoopUtilization(),
+  ) {
+    this.#loopTimes = loopTimes
+    this.#seen = loopTimes()
     this.#clock = clock
     this.#timers = timers
   }
@@ -36,8 +48,8 @@ export class BackupPace {
   }
 
   #rest(bytes: number, tookMs: number): Promise<void> {
-    const now = performance.eventLoopUtilization()
-    const { active, idle } = performance.eventLoopUtilization(now, this.#seen)
+    const now = this.#loopTimes()
+    const [active, idle] = [now.active - this.#seen.active, now.idle - this.#seen.idle]
     this.#seen = now
     const others = Math.max(0, active - tookMs) / Math.max(1, active + idle)
     const pauseMs = Math.min(bytes * maxPauseMsPerByte, tookMs * (1 / backupShare - 1))

@@ -20,6 +20,14 @@ export class PartSize {
     return this.#bytes
   }
 
+  /** Sends a part of so many bytes, and learns from its time. `monotonic`: ms. */
+  async time<T>(bytes: number, monotonic: () => number, send: () => Promise<T>): Promise<T> {
+    const [asked, began] = [this.#bytes, monotonic()]
+    const answer = await send()
+    this.arrived(asked, bytes, monotonic() - began)
+    return answer
+  }
+
   /** A part that began when the size was `asked` has brought `bytes`, and was on its way for `ms`. */
   arrived(asked: number, bytes: number, ms: number): void {
     // If even the smallest are slow, their size is not the cause.

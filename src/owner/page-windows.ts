@@ -45,6 +45,8 @@ interface Reader {
 class PageWindow {
   /** So much may be under way. One page always may. */
   size = firstWindowBytes
+  /** False while the window doubles with each round trip: then whoever waits will not wait for long. */
+  isNarrow = false
   underWay = 0
   /** Of all pages so far. */
   arrived = 0
@@ -61,6 +63,7 @@ class PageWindow {
   /** A page has taken `tookMs`, in which `bytes` have arrived, its own included. A quick page shows only what the line can at least. */
   fit(bytes: number, tookMs: number, leastRttMs: number): void {
     const gain = Math.min(maxGain, (2 * leastRttMs + queueMs) / tookMs)
+    if (gain < 1 || gain >= 2) this.isNarrow = gain < 1
     const size = gain < 1 ? gain * bytes : Math.max(this.size, gain * bytes)
     this.size = Math.max(leastWindowBytes, Math.min(mostWindowBytes, Math.floor(size)))
   }
@@ -94,7 +97,8 @@ export class PageWindows {
   pageBytes(to: NodeIndex): number {
     const window = this.#windows.get(to)
     if (window === undefined) return Infinity
-    return Math.max(leastWindowBytes, Math.floor(window.size / (1 + window.readers.size)))
+    const shares = window.isNarrow ? 1 + window.readers.size : 1
+    return Math.max(leastWindowBytes, Math.floor(window.size / shares))
   }
 
   offer(to: NodeIndex, readerName: string, page: OfferedPage): void {

@@ -3,14 +3,18 @@ import { Prng } from '../../jepsen-lite/prng.ts'
 import { Backups } from '../../src/backup/backups.ts'
 import type { BackupsDeps } from '../../src/backup/backups.ts'
 import type { CutRequest } from '../../src/backup/cut-messages.ts'
+import { OpenTopic } from '../../src/backup/open-topic.ts'
+import { BackupPace } from '../../src/backup/pace.ts'
 import { partBytes } from '../../src/backup/part-size.ts'
 import { restoreBackup } from '../../src/backup/restore.ts'
 import { tables } from '../../src/chat/tables.ts'
 import type { AdminClient } from '../../src/cli/cluster/admin-client.ts'
 import { EmptyCluster } from '../../src/cli/cluster/backup-client.ts'
+import { ClusterInUse } from '../../src/cli/cluster/running-cluster.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
 import { silentLogger } from '../../src/ports.ts'
+import { anna, people, pub, team } from '../chat/world.ts'
 import { VirtualTime } from '../group/virtual-time.ts'
 
 const partitions = [1, 2, 3, 4]
@@ -153,4 +157,51 @@ test.each([
   await line.use(restoring)
   expect(Math.max(...line.waits)).toBeLessThan(mostMs)
   expect(Math.max(...line.sizes) >= partBytes.most).toBe(mbit > 100)
+})
+
+test.each([
+  [2, 700],
+  [1_000, 100],
+])('a topic that comes back over %i Mbit/s holds up others for less than %i ms', async (mbit, mostMs) => {
+  const line = new Line(mbit)
+  const part = async (_method: string, _path: string, { body }: { body: Uint8Array }) => {
+    await line.carry(body.length)
+    return { body: { value: 1 } }
+  }
+  const to = new ClusterInUse({ part } as unknown as AdminClient, {} as never, () => line.time.monotonic())
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  for (let n = 0; n < 400; n++) w.run(anna, team, pub('x'.repeat(5_000)))
+  const topic = new OpenTopic(team, {
+    to,
+    isWanted: async () => true,
+    failed: (_, error) => Promise.reject(error),
+    files: async () => {},
+    sent: () => {},
+  })
+  const bring = async (): Promise<void> => {
+    for (const row of [...w.rows.get(team)!.values()].toSorted((a, b) => a.table - b.table))
+      await topic.take(row, { key: rowKey(entityKey(team), row.table, row.key), value: row.value })
+    await topic.end()
+  }
+  await line.use(bring())
+  expect(Math.max(...line.waits)).toBeLessThan(mostMs)
+  expect(Math.max(...line.sizes) >= partBytes.most / 2).toBe(mbit > 100)
+})
+
+test.each([
+  ['nothing else to do', 0, partBytes.most, 0],
+  ['much else to do', 0.9, partBytes.most, 390],
+  ['much else to do, and a small page', 0.9, partBytes.most / 8, 125],
+])('how long a node with %s pauses after a page', async (_, busy, bytes, pauseMs) => {
+  const line = new Line(1_000)
+  const { time } = line
+  const loopTimes = () => ({ active: busy * time.monotonic(), idle: (1 - busy) * time.monotonic() })
+  const pace = new BackupPace(time, time, loopTimes)
+  await time.advance(1_000)
+  const read = async (): Promise<number> => (await line.pause(10), time.monotonic())
+  const pages = Promise.all([pace.take(bytes, read), pace.take(bytes, read)])
+  await time.advance(10_000)
+  const [first, second] = await pages
+  expect(second - first).toBeCloseTo(10 + pauseMs)
 })

@@ -92,6 +92,21 @@ describe('messages', () => {
     expect(numbersOf(two)).toEqual([1, 2, 3])
   })
 
+  test('are known to have arrived, or to be lost with their link', async () => {
+    const { one, two, proxy } = await proxied()
+    const link = one.peers.linkTo(2)!
+    const told: unknown[] = []
+    proxy.maxPiece = 100
+    for (const n of [1, 2]) {
+      one.peers.post(2, [20, n, 'x'.repeat(5_000)])
+      link.whenArrived((hasArrived) => told.push(hasArrived && two.got.length >= n))
+    }
+    await until(() => told.length === 2, 'both to arrive')
+    link.whenArrived((hasArrived) => told.push(hasArrived))
+    one.close()
+    expect([told, link.whenArrived(() => {})]).toEqual([[true, true, false], false])
+  })
+
   test('survive being cut into single bytes', async () => {
     const { one, two, proxy } = await proxied()
     proxy.maxPiece = 1

@@ -6,7 +6,7 @@ import { Partition } from '../../src/partition/partition.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { distrustStore } from '../../src/placement/lost-tail.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
-import type { Logger, Metrics } from '../../src/ports.ts'
+import type { Link, Logger, Metrics } from '../../src/ports.ts'
 import type { Log } from '../../src/store/log.ts'
 import type { Hub } from '../../src/edge/hub.ts'
 import { TopicLayer } from '../../src/node/topic-layer.ts'
@@ -192,6 +192,11 @@ export class ChaosNode implements LinkEnd {
     const { time, links } = world
     const timers = time.scope(this.alive)
     this.store = new SlowStore(rows, timers, () => time.monotonic(), dice)
+    // Large pages seem to be under way for long, so others wait for them.
+    const narrow: Link = {
+      leastRttMs: 1,
+      whenArrived: (then) => (timers.after(index * 100, () => then(true)), true),
+    }
     this.topics = new TopicLayer({
       self: index,
       bootId: ++world.starts,
@@ -200,6 +205,7 @@ export class ChaosNode implements LinkEnd {
       nodes: () => Array.from({ length: world.count }, (_, i) => i + 1).filter((i) => i !== index),
       dataNodes: () => world.count,
       waitingBytes: () => this.waitingBytes,
+      linkTo: (to) => (to === index ? undefined : narrow),
       mayGrow: () => this.mayGrow,
       votersOf: () => undefined,
       clock: time,

@@ -7,7 +7,7 @@ import type { UserId } from '../../src/ids/user-id.ts'
 import type { DeliveryOptions } from '../../src/partition/deliveries.ts'
 import { Partition } from '../../src/partition/partition.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
-import type { Clock, Timers } from '../../src/ports.ts'
+import type { Clock, Link, Timers } from '../../src/ports.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
 import type { Hub } from '../../src/edge/hub.ts'
 import type { PublishSpans } from '../../src/node/publish-spans.ts'
@@ -39,6 +39,7 @@ export class World {
   readonly cut = new Set<string>()
   /** Bytes that seem to wait in a link, by (from, to). Whatever is posted to a link that is named here is added. */
   readonly waiting = new Map<string, number>()
+  readonly links = new Map<string, Link>()
 
   /** Of logins. */
   readonly leaseMs: number
@@ -177,6 +178,7 @@ export class WorldNode {
       nodes: () => world.nodes.filter((n) => n.index !== index && n.up).map((n) => n.index),
       dataNodes: () => world.nodes.length,
       waitingBytes: (to) => world.waiting.get(`${index} ${to}`) ?? 0,
+      linkTo: (to) => world.links.get(`${index} ${to}`),
       mayGrow: () => !world.isFull,
       votersOf: (id) => world.voters[id],
       clock: this.clock,

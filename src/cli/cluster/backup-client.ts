@@ -195,9 +195,9 @@ export class EmptyCluster implements RestoreTarget {
   }
 
   async put(partition: GroupId, rows: Uint8Array): Promise<void> {
-    const [asked, began] = [this.entryBytes, this.#monotonic()]
-    await this.#parts.call('POST', `${this.#path}/partitions/${partition}?run=${this.#run}`, rows)
-    this.#entrySize.arrived(asked, rows.length, this.#monotonic() - began)
+    const path = `${this.#path}/partitions/${partition}?run=${this.#run}`
+    const send = () => this.#parts.call('POST', path, rows)
+    await this.#entrySize.time(rows.length, this.#monotonic, send)
   }
 
   async file(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void> {

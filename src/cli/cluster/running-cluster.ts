@@ -20,8 +20,10 @@ export class ClusterInUse implements RunningCluster, FileTaker {
   readonly #parts: ReturnType<typeof partsOf>
   readonly #manifest: BackupManifest
   readonly #partSize = new PartSize(partSlackMs)
+  readonly #monotonic: () => number
 
-  constructor(admin: AdminClient, manifest: BackupManifest) {
+  constructor(admin: AdminClient, manifest: BackupManifest, monotonic = () => performance.now()) {
+    this.#monotonic = monotonic
     this.#parts = partsOf(admin)
     this.#manifest = manifest
   }
@@ -54,9 +56,8 @@ export class ClusterInUse implements RunningCluster, FileTaker {
   }
 
   async messages(topic: TopicName, rows: Uint8Array, life: number): Promise<number> {
-    const [asked, began] = [this.partBytes, performance.now()]
-    const answer = await this.#send(`topics/${topic}/messages?life=${life}`, rows)
-    this.#partSize.arrived(asked, rows.length, performance.now() - began)
+    const send = () => this.#send(`topics/${topic}/messages?life=${life}`, rows)
+    const answer = await this.#partSize.time(rows.length, this.#monotonic, send)
     return typeof answer === 'number' ? answer : life // a node of 0.2.0 does not say it
   }
 
