@@ -27,13 +27,17 @@ export class CatchingUp {
     this.#deps = deps
   }
 
-  /** How many of these groups lack entries. `settledAt`: when all groups first had a leader. Infinity: not yet. */
-  count(statuses: readonly GroupStatus[], now: number, settledAt: number): number {
+  /** Why the node is not ready, if some of these groups lack entries. `settledAt`: when all groups first had a leader. Infinity: not yet. */
+  reason(statuses: readonly GroupStatus[], now: number, settledAt: number): string | null {
     const unknownLag = now >= settledAt && now < settledAt + unknownLagMs ? Infinity : 0
     const isBehind = ({ group, lag, lacksMissed }: GroupStatus): boolean =>
       (lag ?? unknownLag) > maxLagEntries || (lacksMissed && !this.#deps.isHopeless(group))
     // Nobody depends on a learner, and while partitions move here there always is one.
-    return statuses.filter((it) => isBehind(it) && it.voters.includes(this.#deps.self)).length
+    const behind = statuses.filter((it) => isBehind(it) && it.voters.includes(this.#deps.self))
+    if (behind.length === 0) return null
+    const entries = behind.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
+    const groups = behind.length === 1 ? '1 group is' : `${behind.length} groups are`
+    return `${groups} catching up${entries > 0 ? ` (entries to go: ${entries})` : ''}`
   }
 
   /** Snapshots can take long, so a node that has long served clients goes on. Ask often, from when all groups have had a leader. */

@@ -87,7 +87,7 @@ function nodeEvents(before: Look, now: Look): string[] {
     else if (vitals !== null && known.vitals !== null) {
       if (vitals.upMs < known.vitals.upMs) events.push(`${name} was started anew`)
       const why = vitals.reasons.join('; ')
-      if (why !== known.vitals.reasons.join('; '))
+      if (withoutProgress(why) !== withoutProgress(known.vitals.reasons.join('; ')))
         events.push(why === '' ? `${name} is ready` : `${name}: ${why}`)
     }
   }
@@ -185,4 +185,9 @@ function seenTwice(
 function leaderOf({ partitions }: RingReport, { partition }: PartitionReport): string | null {
   const at = partitions[partition - 1]
   return at?.partition === partition ? at.actual : null
+}
+
+/** A count that changes all the time is no event. */
+function withoutProgress(reasons: string): string {
+  return reasons.replace(/ \(entries to go: \d+\)/, '')
 }

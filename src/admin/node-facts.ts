@@ -164,8 +164,8 @@ export class NodeFactsReader implements NodeFacts {
       list.push(`${leaderless.length} ${have} no leader that this node knows of`)
     }
     const statuses = groups.statuses('active')
-    const behind = this.#catchingUp.count(statuses, now, this.#settledAt)
-    if (behind > 0) reasons.push(`${behind} groups are catching up`)
+    const behind = this.#catchingUp.reason(statuses, now, this.#settledAt)
+    if (behind !== null) reasons.push(behind)
     if (this.#awaitsSnapshots()) reasons.push('groups are catching up by snapshots')
     const { refilling } = groups
     const damaged = `${refilling} groups were damaged here, and wait for others to refill them`

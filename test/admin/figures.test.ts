@@ -82,6 +82,13 @@ test('a dead node and what the others take over are told in sentences', () => {
   expect(eventsBetween(before, before)).toEqual([])
 })
 
+test('a node that catches up is told of once, and not at each step', () => {
+  const lacking = (entries: number) =>
+    look([{ ...calm, reasons: [`1 group is catching up (entries to go: ${entries})`] }], ['n1'])
+  expect(eventsBetween(look([calm], ['n1']), lacking(90))).toHaveLength(1)
+  expect(eventsBetween(lacking(90), lacking(7))).toEqual([])
+})
+
 test('the health of a cluster is one sentence', () => {
   expect(healthOf(look([calm, calm], ['n1']))).toEqual({
     isWell: true,

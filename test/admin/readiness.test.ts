@@ -157,7 +157,9 @@ test.each([
   }
   const reports = () => new Map([[1, { leads: [{ group: 0, members: [] }] }]])
   const sources = { groups, reports, ...changes } as unknown as NodeFactsDeps
-  expect(readiness({}, sources).ready).toBe(ready)
+  const said = readiness({}, sources)
+  expect(said.ready).toBe(ready)
+  expect(said.reasons.includes('1 group is catching up (entries to go: 3)')).toBe(!ready)
 })
 
 test('a node that has started waits a moment to hear what it has missed', () => {
@@ -165,7 +167,7 @@ test('a node that has started waits a moment to hear what it has missed', () => 
   const statuses = () => [{ group: 1, lead: 2, lag: null, stuck: null, voters: [1, 2, 3] }]
   const sources = { clock: { monotonic: () => now }, groups: { ...well, statuses } }
   const facts = reader({}, sources as unknown as NodeFactsDeps)
-  expect(facts.ready().reasons).toEqual(['1 groups are catching up'])
+  expect(facts.ready().reasons).toEqual(['1 group is catching up'])
   now += 1_000
   expect(facts.ready().ready).toBe(true)
 })

@@ -162,32 +162,40 @@ test.each([
 test.each([
   [2, 700],
   [1_000, 100],
-])('a topic that comes back over %i Mbit/s holds up others for less than %i ms', async (mbit, mostMs) => {
-  const line = new Line(mbit)
-  const part = async (_method: string, _path: string, { body }: { body: Uint8Array }) => {
-    await line.carry(body.length)
-    return { body: { value: 1 } }
-  }
-  const to = new ClusterInUse({ part } as unknown as AdminClient, {} as never, () => line.time.monotonic())
-  const w = people()
-  w.run(anna, team, { kind: 'sub', create: 'grp' })
-  for (let n = 0; n < 400; n++) w.run(anna, team, pub('x'.repeat(5_000)))
-  const topic = new OpenTopic(team, {
-    to,
-    isWanted: async () => true,
-    failed: (_, error) => Promise.reject(error),
-    files: async () => {},
-    sent: () => {},
-  })
-  const bring = async (): Promise<void> => {
-    for (const row of [...w.rows.get(team)!.values()].toSorted((a, b) => a.table - b.table))
-      await topic.take(row, { key: rowKey(entityKey(team), row.table, row.key), value: row.value })
-    await topic.end()
-  }
-  await line.use(bring())
-  expect(Math.max(...line.waits)).toBeLessThan(mostMs)
-  expect(Math.max(...line.sizes) >= partBytes.most / 2).toBe(mbit > 100)
-})
+])(
+  'a topic that comes back over %i Mbit/s holds up others for less than %i ms',
+  async (mbit, mostMs) => {
+    const line = new Line(mbit)
+    const part = async (_method: string, _path: string, { body }: { body: Uint8Array }) => {
+      await line.carry(body.length)
+      return { body: { value: 1 } }
+    }
+    const to = new ClusterInUse({ part } as unknown as AdminClient, {} as never, () =>
+      line.time.monotonic(),
+    )
+    const w = people()
+    w.run(anna, team, { kind: 'sub', create: 'grp' })
+    for (let n = 0; n < 400; n++) w.run(anna, team, pub('x'.repeat(5_000)))
+    const topic = new OpenTopic(team, {
+      to,
+      isWanted: async () => true,
+      failed: (_, error) => Promise.reject(error),
+      files: async () => {},
+      sent: () => {},
+    })
+    const bring = async (): Promise<void> => {
+      for (const row of [...w.rows.get(team)!.values()].toSorted((a, b) => a.table - b.table))
+        await topic.take(row, {
+          key: rowKey(entityKey(team), row.table, row.key),
+          value: row.value,
+        })
+      await topic.end()
+    }
+    await line.use(bring())
+    expect(Math.max(...line.waits)).toBeLessThan(mostMs)
+    expect(Math.max(...line.sizes) >= partBytes.most / 2).toBe(mbit > 100)
+  },
+)
 
 test.each([
   ['nothing else to do', 0, partBytes.most, 0],
