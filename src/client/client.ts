@@ -214,10 +214,11 @@ export class FlotillaClient {
   async history(
     topic: string,
     query: HistoryQuery,
+    options: { readonly timeoutMs?: number } = {},
   ): Promise<{ readonly outcome: CallOutcome; readonly messages: readonly Data[] }> {
     const collector = new Collector(topic, query)
     this.#collectors.add(collector)
-    const { outcome } = await this.request('get', { topic, what: 'data', data: query })
+    const { outcome } = await this.request('get', { topic, what: 'data', data: query }, options)
     this.#collectors.delete(collector)
     return { outcome, messages: collector.messages() }
   }

@@ -19,11 +19,14 @@ export interface ConnectionOptions {
    * life three times as often.
    */
   readonly silenceMs: number
+  /** So much longer it may be silent now, ms: what asks for a sign of life waits behind a large request. */
+  sendingMs(): number
 }
 
 export interface ConnectionEvents {
   open(): void
-  object(object: ServerObject): void
+  /** `length`: of its text, characters. */
+  object(object: ServerObject, length: number): void
   /** Called once, also if the connection never opened. */
   closed(why: string): void
 }
@@ -57,6 +60,9 @@ export const keyRefused = 'the server does not accept this API key'
 /** Why a connection ends that was silent for too long. */
 export const nothingHeard = 'nothing heard'
 
+/** Why one ends that did not open. */
+export const notInTime = 'no connection in time'
+
 /** One WebSocket to one node, from the upgrade to the end. It does not reconnect. */
 export class Connection {
   readonly #options: ConnectionOptions
@@ -85,9 +91,7 @@ export class Connection {
     this.#socket.onclose = ({ code, reason }) =>
       this.close(reason || `closed by the server, ${code}`)
     this.#cancelTick = deps.timers.every(options.silenceMs / 3, () => this.#tick())
-    this.#cancelDeadline = deps.timers.after(options.connectTimeoutMs, () =>
-      this.close('no connection in time'),
-    )
+    this.#cancelDeadline = deps.timers.after(options.connectTimeoutMs, () => this.close(notInTime))
   }
 
   send(text: string): void {
@@ -104,6 +108,7 @@ export class Connection {
       longest,
       maxMs,
       ask: () => this.#socket.send(probe),
+      sendingMs: this.#options.sendingMs,
       dead: () => this.close(nothingHeard),
     })
   }
@@ -139,7 +144,7 @@ export class Connection {
       this.close('a message that is no JSON')
       return
     }
-    this.#events.object(object)
+    this.#events.object(object, String(text).length)
   }
 
   #heard(): void {
@@ -151,7 +156,10 @@ export class Connection {
   #tick(): void {
     if (!this.#isOpen) return
     const now = this.#deps.clock.monotonic()
-    if (this.#hasAsked && now - this.#heardAt > this.#options.silenceMs) {
+    if (
+      this.#hasAsked &&
+      now - this.#heardAt > this.#options.silenceMs + this.#options.sendingMs()
+    ) {
       this.close(nothingHeard)
     } else {
       this.#hasAsked = true

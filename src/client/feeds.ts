@@ -3,6 +3,7 @@ import { guarded } from './guarded.ts'
 import type { LiveSession } from './live-session.ts'
 import { isFinal, outcomeOf, unfit, type CallOutcome } from './outcome.ts'
 import type { Ctrl, Data, Meta, ServerObject } from './protocol.ts'
+import { longTimeoutMs } from './requests.ts'
 import type { Subscription, TopicHandlers } from './subscription.ts'
 import type { ClientDeps } from './client-deps.ts'
 
@@ -132,7 +133,7 @@ export class Feeds {
     this.#session.request(
       'sub',
       body,
-      { extra, ...(wasAttached && { timeoutMs: reattachMs }) },
+      { extra, ...(wasAttached && { timeoutMs: longTimeoutMs }) },
       ({ outcome }) => {
         subscription.isAttaching = false
         // `use other`: nothing is attached. A member has used the name by which readers know a channel.
@@ -209,7 +210,7 @@ export class Feeds {
     if (span === null) return
     const { topic } = subscription
     const query = { topic, what: 'data', data: { ...span, limit: span.before - span.since } }
-    this.#session.request('get', query, {}, ({ outcome }) => {
+    this.#session.request('get', query, { timeoutMs: longTimeoutMs }, ({ outcome }) => {
       // If it was detached meanwhile, the next attach shows whether it can go on.
       if (!subscription.fetched(span, outcome.kind === 'ok')) return
       if (outcome.kind === 'ok') this.#fetch(subscription)
@@ -255,12 +256,6 @@ export class Feeds {
 /** Pause before repeating a request that the server could not answer, ms. It doubles with each failure. */
 const retryMs = 200
 const maxRetryMs = 3_200
-
-/**
- * The deadline of a `{sub}` that attaches again, ms. The node takes them one after the other, so with many topics the last ones
- * wait long. A repetition would only stand behind them, and be late, too.
- */
-const reattachMs = 600_000
 
 /** A cursor for which the server sends only new messages, and says behind which seq they begin. */
 const beyondAll = 2 ** 53 - 1

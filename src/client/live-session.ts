@@ -1,6 +1,6 @@
 import type { Cancel } from '../ports.ts'
 import { clientProtocol } from '../wire/versions.ts'
-import { Connection, keyRefused, nothingHeard } from './connection.ts'
+import { Connection, keyRefused, nothingHeard, notInTime } from './connection.ts'
 import { askForBest, type Discovery } from './discovery.ts'
 import { whyNotToSend } from './expected-answers.ts'
 import { LongestPause } from './long-pauses.ts'
@@ -8,7 +8,7 @@ import { isFinal, notSent, outcomeOf, type CallOutcome } from './outcome.ts'
 import { isShutdown, secretFields } from './protocol.ts'
 import type { GetRequest, Secret, ServerObject, RequestVerb } from './protocol.ts'
 import { Reconnect } from './reconnect.ts'
-import { ClientRequests, type AnswerDone } from './requests.ts'
+import { ClientRequests, usualTimeoutMs, type AnswerDone } from './requests.ts'
 import type { LiveSessionOptions } from './session-options.ts'
 import { TokenRenewal } from './token-renewal.ts'
 import type { ClientDeps } from './client-deps.ts'
@@ -132,7 +132,7 @@ export class LiveSession {
    */
   request(verb: RequestVerb, body: object, options: RequestOptions, done: AnswerDone): void {
     const { answers, extra } = options
-    const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs ?? 5_000
+    const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs ?? usualTimeoutMs
     const { what } = body as Partial<GetRequest>
     const id = this.#requests.open(timeoutMs, answers ?? 1, done, what)
     // Now, so that the caller hears of what is no JSON, also if the request has to wait.
@@ -236,13 +236,15 @@ export class LiveSession {
 
   #open(address: string): void {
     const { connectTimeoutMs = 5_000, silenceMs = 15_000 } = this.#options
-    const options = { ...this.#options, address, connectTimeoutMs, silenceMs }
+    const sendingMs = (): number => this.#requests.longestSendMs
+    const options = { ...this.#options, address, connectTimeoutMs, silenceMs, sendingMs }
     // A large message on a slow line looks like silence, and would end this connection, too.
     if (this.#whyLost.includes(nothingHeard)) options.silenceMs *= 2
+    if (this.#whyLost.includes(notInTime)) options.connectTimeoutMs *= 2 // TLS takes three round trips
     try {
       this.#connection = new Connection(options, this.#deps, {
         open: () => this.#hi(),
-        object: (object) => this.#receive(object),
+        object: (object, length) => this.#receive(object, length),
         closed: (why) => this.#lost(why),
       })
     } catch (error) {
@@ -325,7 +327,8 @@ export class LiveSession {
     this.#connection?.send(text)
   }
 
-  #receive(object: ServerObject): void {
+  #receive(object: ServerObject, length: number): void {
+    this.#requests.received(length)
     const { ctrl, meta } = object
     if (ctrl !== undefined) {
       if (ctrl.ts) this.#lastTime = { ts: ctrl.ts, at: this.#deps.clock.monotonic() }

@@ -49,6 +49,8 @@ export interface LongPausesDeps extends Pick<ClientDeps, 'clock' | 'timers'> {
   readonly maxMs: number
   /** Asks the server for a sign of life. */
   ask(): void
+  /** So much later that may be answered now, ms. */
+  sendingMs(): number
   /** The connection is dead. */
   dead(): void
 }
@@ -108,7 +110,7 @@ export class LongPauses {
     // If the connection has not survived a sleep, that says nothing about the pause that was planned.
     if (now > pauseEndsAt + sleptMs) this.#asked = 'sleep'
     else this.#asked = now < pauseEndsAt ? 'message' : 'pause'
-    this.#cancel = timers.after(answerMs, () => this.#deps.dead())
+    this.#cancel = timers.after(answerMs + this.#deps.sendingMs(), () => this.#deps.dead())
     this.#deps.ask()
   }
 }

@@ -4,6 +4,7 @@ import { deletedBy, type DeletedSeqs } from './deletions.ts'
 import { guarded } from './guarded.ts'
 import { isFinal, type CallOutcome } from './outcome.ts'
 import type { Data } from './protocol.ts'
+import { longTimeoutMs } from './requests.ts'
 import type { Subscription } from './subscription.ts'
 
 /** What a component shows of a topic. Each change makes a new one. */
@@ -123,7 +124,11 @@ export class MessageList {
     let emptyPages = 0
     while (turn === this.#turn && this.#hasOlder) {
       const before = this.#shown.messages[0]?.seq ?? live
-      const { outcome, messages } = await this.#client.history(this.#topic, { before, limit: 100 })
+      const { outcome, messages } = await this.#client.history(
+        this.#topic,
+        { before, limit: 100 },
+        { timeoutMs: longTimeoutMs },
+      )
       if (turn !== this.#turn) return
       if (isFinal(outcome)) return this.#change({ ended: outcome })
       if (outcome.kind !== 'ok') await this.#pause()

@@ -22,6 +22,12 @@ interface Pending {
   readonly metas: Meta[]
   readonly done: AnswerDone
   isSent: boolean
+  /** False: its deadline is shorter than that of the server, so the caller wants a quick end, whatever else is on the line. */
+  readonly isPatient: boolean
+  /** What its own bytes need on the slowest line, ms. */
+  sendMs: number
+  /** `#receivingMs` when it was sent. Infinity: what arrives gives it no more time. */
+  receivingBefore: number
 }
 
 /** The requests without an answer, by id. Each ends exactly once. */
@@ -30,6 +36,11 @@ export class ClientRequests {
   readonly #pending = new Map<string, Pending>()
   #nextId: number
   #cancelSweep: Cancel | null = null
+  /** The sum of `sendMs` of all requests. */
+  #sendingMs = 0
+  /** For how long the line may have been busy with what has arrived so far, ms. */
+  #receivingMs = 0
+  #receivedAt = -Infinity
 
   constructor(deps: ClientDeps) {
     this.#deps = deps
@@ -45,7 +56,18 @@ export class ClientRequests {
   open(timeoutMs: number, answers: number, done: AnswerDone, what?: string): string {
     const id = String(this.#nextId++)
     const dueAt = this.#deps.clock.monotonic() + timeoutMs
-    this.#pending.set(id, { id, dueAt, left: answers, what, metas: [], done, isSent: false })
+    this.#pending.set(id, {
+      id,
+      dueAt,
+      left: answers,
+      what,
+      metas: [],
+      done,
+      isSent: false,
+      isPatient: timeoutMs >= usualTimeoutMs,
+      sendMs: 0,
+      receivingBefore: Infinity,
+    })
     this.#cancelSweep ??= this.#deps.timers.after(sweepMs, this.#sweep)
     return id
   }
@@ -54,12 +76,32 @@ export class ClientRequests {
     return this.#pending.has(id)
   }
 
-  /** From now on only the server knows whether it happens. It gets the time that its `bytes` need on a slow line. */
+  /** From now on only the server knows whether it happens. It gets the time that its `bytes` need on a slow line, and those before them. */
   sent(id: string, bytes = 0): void {
     const pending = this.#pending.get(id)
     if (pending === undefined) return
     pending.isSent = true
-    pending.dueAt += bytes / slowBytesPerMs
+    pending.sendMs = bytes / slowBytesPerMs
+    pending.dueAt += pending.sendMs
+    if (pending.isPatient) {
+      pending.dueAt += Math.min(maxBehindMs, this.#sendingMs)
+      pending.receivingBefore = this.#receivingMs
+    }
+    this.#sendingMs += pending.sendMs
+  }
+
+  /** A message of so many characters has come. Answers may have stood behind it, so its time does not count against their requests. */
+  received(length: number): void {
+    const now = this.#deps.clock.monotonic()
+    this.#receivingMs += Math.min(length / slowBytesPerMs, now - this.#receivedAt)
+    this.#receivedAt = now
+  }
+
+  /** For how long the largest request without an answer may keep a slow line silent, ms. */
+  get longestSendMs(): number {
+    let longest = 0
+    for (const { sendMs } of this.#pending.values()) longest = Math.max(longest, sendMs)
+    return longest
   }
 
   /** True if a request that was sent still waits for its answer. */
@@ -108,6 +150,7 @@ export class ClientRequests {
 
   #end(pending: Pending, outcome: CallOutcome): void {
     this.#pending.delete(pending.id)
+    this.#sendingMs = this.#pending.size === 0 ? 0 : this.#sendingMs - pending.sendMs
     pending.done({ outcome, metas: pending.metas })
   }
 
@@ -115,7 +158,8 @@ export class ClientRequests {
     this.#cancelSweep = null
     const now = this.#deps.clock.monotonic()
     for (const pending of this.#pending.values()) {
-      if (pending.dueAt > now) continue
+      const behindMs = Math.max(0, this.#receivingMs - pending.receivingBefore)
+      if (pending.dueAt + Math.min(maxBehindMs, behindMs) > now) continue
       this.#end(pending, pending.isSent ? noAnswer('timeout') : notSent('no connection in time'))
     }
     if (this.#pending.size > 0) {
@@ -123,6 +167,18 @@ export class ClientRequests {
     }
   }
 }
+
+/** The deadline of a request unless its caller names one, ms. A node answers within 4 s. */
+export const usualTimeoutMs = 5_000
+
+/**
+ * The deadline of a request that is repeated until it succeeds, and whose answer may take long, ms: a page of history on a slow line, or
+ * one of a thousand topics that attach again. A repetition would only stand behind it, and be late, too.
+ */
+export const longTimeoutMs = 600_000
+
+/** A request gets at most so much more time for other requests that go out before it, and as much for what comes in, ms. */
+const maxBehindMs = 60_000
 
 /** The slowest line on which the largest message gets through: 5 kB/s. */
 const slowBytesPerMs = 5

@@ -2,10 +2,10 @@ import { makeProducerId } from '../ids/producer-id.ts'
 import { realClientDeps, type ClientDeps } from './client-deps.ts'
 import type { FlotillaClient } from './client.ts'
 import { isFinal, noAnswer, notSent, type CallOutcome } from './outcome.ts'
+import { usualTimeoutMs } from './requests.ts'
 
 /** Of a message that is sent again until its outcome is known, ms. */
 export const sendDeadlineMs = 30_000
-const attemptMs = 5_000
 const firstPauseMs = 50
 const maxPauseMs = 1_000
 
@@ -50,7 +50,7 @@ export async function untilKnown(
   for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs * 2, maxPauseMs)) {
     const leftMs = dueAt - clock.monotonic()
     if (leftMs <= 0) break
-    const outcome = await attempt(Math.min(leftMs, attemptMs))
+    const outcome = await attempt(Math.min(leftMs, usualTimeoutMs))
     if (outcome.kind === 'ok') return outcome
     if (outcome.code === 400 && !inDoubt && !sent.isTimeKnown) {
       // Perhaps the clock of this device is ahead. The answer has told the time.

@@ -10,6 +10,7 @@ class Phone {
   readonly asked: number[] = []
   /** The router forgets after so much silence, ms. */
   routerMs: number
+  sendingMs = 0
   #tasks: { at: number; run: () => void }[] = []
   #pauses: LongPauses | null = null
   #lastAt = 0
@@ -36,6 +37,7 @@ class Phone {
         this.asked.push(silence / 1_000)
         if (silence <= this.routerMs) after(80, () => this.receive())
       },
+      sendingMs: () => this.sendingMs,
       dead: () => {
         this.breaks.push(this.now / 1_000)
         this.#pauses?.close()
@@ -122,4 +124,12 @@ test('where not even a minute goes well, the server must ask as usual, for a day
   phone.to(100)
   expect(phone.longest.isPossible(phone.now)).toBe(false)
   expect(phone.longest.isPossible(phone.now + 24 * 3_600_000)).toBe(true)
+})
+
+test('a sign of life may wait behind a large request', () => {
+  const phone = new Phone(0)
+  phone.sendingMs = 26_000
+  phone.send()
+  phone.to(50)
+  expect(phone.breaks).toEqual([10 + 10 + 26])
 })

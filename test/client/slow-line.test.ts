@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { FlotillaClient, Publisher } from '../../src/client/client.ts'
+import { FlotillaClient, MessageList, Publisher } from '../../src/client/client.ts'
 
 /** A line of 5 kB/s each way and 2 s of round trip, in virtual time, to a node that agrees to everything. */
 const line = vi.hoisted(() => {
@@ -10,7 +10,7 @@ const line = vi.hoisted(() => {
     #isCut = false
 
     constructor() {
-      setTimeout(() => this.onopen(), 4_000)
+      setTimeout(() => this.#isCut || this.onopen(), state.openMs)
     }
 
     send(text: string): void {
@@ -30,24 +30,43 @@ const line = vi.hoisted(() => {
     }
   }
 
+  type Body = { id: string; what?: string; data?: { before?: number } }
+
   function answersTo(text: string): string[] {
     if (text === '1') return ['0']
-    const { hi, pub, get, sub } = JSON.parse(text) as Record<string, { id: string } | undefined>
+    const { hi, pub, get, sub } = JSON.parse(text) as Record<string, Body | undefined>
     if ((pub ?? sub) !== undefined) state.copies++
+    if (get?.what === 'tags') return [] // as if the answer were lost
     const code = sub === undefined ? 200 : state.subCode
-    const ctrl = { id: (hi ?? pub ?? get ?? sub)?.id, code, text: 'ok', params: { seq: 1 } }
-    const data = { topic: 'slf', seq: 1, content: 'x'.repeat(131_000) }
-    return [...(get === undefined ? [] : [{ data }]), { ctrl }].map((it) => JSON.stringify(it))
+    const ctrl = {
+      id: (hi ?? pub ?? get ?? sub)?.id,
+      code,
+      text: 'ok',
+      params: { seq: state.page.count },
+    }
+    const { count, bytes } = state.page
+    const isPage = get?.what === 'data' && (get.data?.before ?? Infinity) > 1
+    if (isPage) state.pages++
+    const page = Array.from({ length: isPage ? count : 0 }, (_, i) => ({
+      data: { topic: 'slf', seq: count - i, content: 'x'.repeat(bytes) },
+    }))
+    return [...page, { ctrl }].map((it) => JSON.stringify(it))
   }
 
-  const state = { Socket, copies: 0, subCode: 200 }
+  const usual = {
+    copies: 0,
+    pages: 0,
+    subCode: 200,
+    openMs: 4_000,
+    page: { count: 1, bytes: 131_000 },
+  }
+  const state = { Socket, usual, ...usual }
   return state
 })
 vi.mock('ws', () => ({ default: line.Socket }))
 
 beforeEach(() => {
-  line.copies = 0
-  line.subCode = 200
+  Object.assign(line, line.usual)
   vi.useFakeTimers()
 })
 afterEach(() => void vi.useRealTimers())
@@ -68,8 +87,64 @@ test('so is a text whose letters have three bytes each', async () => {
   expect([await published('語'.repeat(13_000)), line.copies]).toEqual(['ok', 1])
 })
 
-test('the largest message gets out', async () => {
-  expect(await published('x'.repeat(131_000))).toBe('ok')
+test('so is the largest message, although the line is silent meanwhile', async () => {
+  expect([await published('x'.repeat(131_000)), line.copies]).toEqual(['ok', 1])
+})
+
+test('a client connects although TLS takes three round trips', async () => {
+  line.openMs = 6_000
+  expect(await published('hello')).toBe('ok')
+})
+
+async function connected(): Promise<FlotillaClient> {
+  const client = new FlotillaClient({ addresses: ['node:1'] })
+  onTestFinished(() => client.close())
+  void client.connect()
+  await vi.advanceTimersByTimeAsync(10_000)
+  return client
+}
+
+test.each([
+  { count: 100, bytes: 300 },
+  { count: 100, bytes: 5_000 },
+  { count: 5, bytes: 50_000 },
+])('a list asks once for a page of $count messages of $bytes bytes', async (page) => {
+  line.page = page
+  const list = new MessageList(await connected(), 'slf')
+  list.subscribe(() => {})
+  await vi.advanceTimersByTimeAsync(150_000)
+  expect([list.current().messages.length, line.pages]).toEqual([page.count, 1])
+})
+
+test('a request waits for what comes before its answer, unless its caller is in a hurry', async () => {
+  line.page = { count: 100, bytes: 1_000 }
+  const client = await connected()
+  const page = client.history('slf', { limit: 100 })
+  const publishes = [{}, { timeoutMs: 3_000 }].map((it) => client.publish('slf', 'hello', it))
+  await vi.advanceTimersByTimeAsync(60_000)
+  expect((await page).messages).toHaveLength(100)
+  expect(await Promise.all(publishes)).toMatchObject([{ kind: 'ok' }, { kind: 'unknown' }])
+})
+
+test('and for requests that go out before it', async () => {
+  const client = await connected()
+  const publishes = [60_000, 60_000, 5].map((bytes) => client.publish('slf', 'x'.repeat(bytes)))
+  await vi.advanceTimersByTimeAsync(60_000)
+  expect((await Promise.all(publishes)).map(({ kind }) => kind)).toEqual(['ok', 'ok', 'ok'])
+})
+
+test.each([
+  [0, 5],
+  [1_000, 65],
+])('with %i kB coming in, one whose answer is lost ends after %i s', async (count, seconds) => {
+  line.page = { count, bytes: 1_000 }
+  const client = await connected()
+  void client.history('slf', {})
+  let endedAt = 0
+  const began = Date.now()
+  void client.get('slf', { what: 'tags' }).then(() => (endedAt = Date.now()))
+  await vi.advanceTimersByTimeAsync(120_000)
+  expect(Math.floor((endedAt - began) / 1_000)).toBe(seconds)
 })
 
 test('the largest message comes in, if each new connection asks for it', async () => {
@@ -89,10 +164,7 @@ test('the largest message comes in, if each new connection asks for it', async (
 
 /** A client that reads so many topics loses its connection. Returns how many of them it has attached again. */
 async function attachedAgain(topics: number, subCode: number): Promise<number> {
-  const client = new FlotillaClient({ addresses: ['node:1'] })
-  onTestFinished(() => client.close())
-  void client.connect()
-  await vi.advanceTimersByTimeAsync(10_000)
+  const client = await connected()
   let attached = 0
   for (let n = 0; n < topics; n++) {
     void client.subscribe(`grp${n}`, { since: 1, attached: () => attached++ })
