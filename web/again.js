@@ -66,12 +66,16 @@
     })
   }
 
+  /** Topics for which the server has said 504. @type {Set<string>} */
+  const unanswered = new Set()
+
   /** The SDK asks by itself, as about a new chat, and only once. @param {string} name @param {object} query */
   Tinode.prototype.getMeta = async function (name, query) {
     try {
       return await getMeta.call(this, name, query)
     } catch (/** @type {any} */ error) {
-      askAgain(this, name, error)
+      // If only the SDK has lost its patience, the answer is still on its way, and another would stand behind it.
+      if (error.code !== 504 || unanswered.delete(name)) askAgain(this, name, error)
       throw error
     }
   }
@@ -81,7 +85,9 @@
     const { onCtrlMessage } = tinode
     tinode.onCtrlMessage = (/** @type {any} */ ctrl) => {
       onCtrlMessage?.(ctrl)
-      if (ctrl.code < 400 || ctrl.id in tinode._pendingPromises) return
+      const isAwaited = ctrl.id in tinode._pendingPromises
+      if (ctrl.code === 504 && isAwaited) unanswered.add(ctrl.topic)
+      if (ctrl.code < 400 || isAwaited) return
       askAgain(tinode, ctrl.topic, { code: ctrl.code, message: flotilla.explain(ctrl) })
     }
   }

@@ -55,6 +55,18 @@ test('so is the list if the question about one chat is refused', async () => {
   expect(await pause()).toEqual([{ topic: 'me', ...query }])
 })
 
+test('nothing is asked again while the answer is still on its way', async () => {
+  const { tinode, pause } = await attachedPage()
+  const { sendText } = tinode._connection
+  tinode._connection.sendText = () => {}
+  const asked = tinode.getMeta('grpA', { what: 'desc' })
+  tinode._connection.sendText = sendText
+  // As the SDK does when its own time is over.
+  Object.values<any>(tinode._pendingPromises).at(-1).reject({ code: 504, message: 'timeout (504)' })
+  await expect(asked).rejects.toMatchObject({ code: 504 })
+  expect(await pause()).toEqual([])
+})
+
 test('but not what would be refused again, a chat that is not open, or one in which a change has failed', async () => {
   const { tinode, answer, refusePart, pause } = await attachedPage()
   refusePart('grpA', 403)
