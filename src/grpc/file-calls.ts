@@ -5,6 +5,7 @@ import { work } from '../edge/work-debts.ts'
 import { errors } from '../errors.ts'
 import type { ErrorCode } from '../errors.ts'
 import { Shares } from '../limits.ts'
+import type { Cancel } from '../ports.ts'
 import type { ConnectionServerDeps } from '../session/client-protocol.ts'
 import { isRefusal, refusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
@@ -16,7 +17,7 @@ const maxDownloads = 128
 /** Bytes of a file in one message. Clients take up to 4 MiB if not told otherwise. */
 const pieceBytes = 256 * 1024
 /** While the server waits for a client, at least `leastBytes` flow in each window, ms. Otherwise the call ends. */
-const stallMs = 60_000
+const stallMs = 120_000
 const leastBytes = 64 * 1024
 
 interface Auth {
@@ -205,11 +206,13 @@ export class FileCalls {
     flowed: () => number,
     stream: { destroy(error: Error): void },
   ): Promise<T> {
-    let before = flowed()
-    const cancel = this.#deps.timers.every(stallMs, () => {
-      if (flowed() - before < leastBytes) stream.destroy(new TooSlow())
-      before = flowed()
-    })
+    // Not by `every`: its first period may end at once.
+    const watch = (before: number): Cancel =>
+      this.#deps.timers.after(stallMs, () => {
+        if (flowed() - before < leastBytes) stream.destroy(new TooSlow())
+        else cancel = watch(flowed())
+      })
+    let cancel = watch(flowed())
     try {
       return await step
     } finally {

@@ -20,7 +20,6 @@ import type { Cancel } from '../ports.ts'
 import type { ConnectionServer, ConnectionServerDeps } from '../session/client-protocol.ts'
 import { listenAt } from '../session/listen-at.ts'
 import { tlsServer } from '../session/tls-server.ts'
-import { cutIfGone } from '../tcp/cut-if-gone.ts'
 import { socketName } from '../tcp/socket-name.ts'
 import {
   CallGate,
@@ -36,14 +35,12 @@ import type { Fields } from './fields.ts'
 import { FileCalls, TooSlow } from './file-calls.ts'
 import type { Caller, DownloadRequest, FileAnswer, UploadPart } from './file-calls.ts'
 import { FrameMeter, lookMs } from './frame-meter.ts'
+import { maxPongMs, pingMs, watchLife } from './signs-of-life.ts'
 import type { GrpcOptions } from './grpc-protocol.ts'
 import { finishCall, GrpcStream, grpcStatus } from './grpc-stream.ts'
 import type { NodeMessages } from './grpc-stream.ts'
 import { answerMessage } from './messages.ts'
 
-/** A client that does not answer a ping in time has vanished, ms. Pings come as often as on WebSockets. */
-const pingMs = 25_000
-const pongMs = 30_000
 /** A connection without any call is closed, ms. Clients open another one for their next call. */
 const idleConnectionMs = 60_000
 /** Calls of one connection at the same time. Above: the client waits. Each counts as a connection of a client. */
@@ -102,7 +99,7 @@ export class GrpcServer implements ConnectionServer {
       'grpc.max_concurrent_streams': maxStreams,
       'grpc.max_connection_idle_ms': idleConnectionMs,
       'grpc.keepalive_time_ms': pingMs,
-      'grpc.keepalive_timeout_ms': pongMs,
+      'grpc.keepalive_timeout_ms': maxPongMs,
       'grpc-node.max_session_memory': maxConnectionMb,
       'grpc.enable_channelz': 0,
     })
@@ -177,9 +174,7 @@ export class GrpcServer implements ConnectionServer {
   #opened(socket: Socket): void {
     if (!this.#deps.takesClients()) return void socket.destroy()
     this.#isLeft = false
-    // Pings do not end a connection whose write hangs.
-    const stopLooking = this.#deps.timers.every(pingMs, () => cutIfGone(socket))
-    socket.on('close', stopLooking)
+    socket.on('close', watchLife(socket, this.#deps.timers))
     this.#injector?.injectConnection(socket)
   }
 

@@ -52,7 +52,8 @@ export class DownloadPlaces {
     const cancel = timers.after(options.stallMs, () => over.abort())
     metrics.delayedDownloads.add()
     if (this.#looking === null) {
-      for (const download of this.#running.keys()) this.#running.set(download, takenOf(download))
+      // The first look may come at once, so it only notes how far each has come.
+      for (const download of this.#running.keys()) this.#running.set(download, null)
       this.#looking = timers.every(patienceMs, () => this.#cutStalled())
     }
     const hasPlace = await this.#places.enter(address, over.signal)

@@ -17,6 +17,12 @@ import type { UnfinishedMessages } from './unfinished-messages.ts'
 
 export const longPollPath = '/v0/channels/lp'
 
+/**
+ * The connection is kept for the next poll so long, ms. The time begins when the kernel has taken the answer, which on a slow line is long
+ * before the client has it. And stock clients take a poll that fails for the end of the session.
+ */
+export const pollKeepAliveMs = 65_000
+
 /** What a client that polls asks of its session, perhaps through another node. */
 export interface PollRequest {
   readonly sid: string
@@ -247,6 +253,9 @@ export class LongPolling {
       expires: '0',
       ...(status === 429 || status === 503 ? { 'retry-after': '2' } : {}),
     })
+    // Node sets its own, shorter time when the response has finished. This comes after that.
+    const { socket } = response
+    if (status < 300) response.once('finish', () => socket?.setTimeout(pollKeepAliveMs))
     response.end(body)
   }
 }

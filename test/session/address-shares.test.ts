@@ -119,6 +119,8 @@ test('while others wait, a download is cut if its client takes nothing', async (
   time.advance(3 * patienceMs)
   expect(cut()).toEqual([])
   await get('late', 5)
+  time.advance(patienceMs) // a real timer may end its first period at once
+  expect(cut()).toEqual([])
   reader.socket.removeAllListeners('data').resume()
   await eventually(() => begun.get('read')!.writableLength === 0)
   reader.socket.pause()
