@@ -12,6 +12,7 @@ import { payerOf } from './addressee.ts'
 import type { Answer } from './answer.ts'
 import type { Calls } from './calls.ts'
 import type { AskEntity, Cards } from './cards.ts'
+import type { Spread } from './distance.ts'
 import { PageFrames } from './heard-deletions.ts'
 import { historySteps } from './history-steps.ts'
 import { bytesOfReactions } from './kept-pages.ts'
@@ -51,6 +52,7 @@ export interface AnsweringDeps {
   readonly debts: WorkDebts
   readonly pages: KeptPages
   readonly rows: ListRows
+  readonly spread: Spread
   /** Memory for the long answers of slow clients, bytes. Missing: any. */
   readonly longAnswerBytes?: number
 }
@@ -186,21 +188,21 @@ export class Answering {
     frames: PageFrames,
   ): Steps {
     const { reader, to, ts, until } = answer
-    const { cards, ask, partitions, proxies, debts } = this.#deps
+    const { cards, ask, partitions, proxies, debts, spread } = this.#deps
     const { subscriber } = reader
     const { uid } = subscriber
     const payer = payerOf(subscriber)
     debts.charge(payer, list.topics.length * work.question) // for its place in the list
-    const items = await inOrder(list, { uid, payer, cards, ask }, until)
+    const items = await inOrder(list, { uid, payer, cards, ask, spread }, until)
     if (items === undefined) return yield [noOwnerMessage(to, ts)]
     const search = this.#search(answer, asked, frames, async (data, topic = reader.topic) => {
-      // The page before has been written by now.
-      frames.isDeleted = proxies.get(topic)?.sessions.get(subscriber.sid)?.deletedFromNow()
       const place = { topic, partition: partitionOf(topic, partitions), asChan: false, subscriber }
       return (await this.#read(place, { what: ['data'], data }, unreadableTopic)) ?? undefined
     })
     const topics = items.map(({ topic }) => topic)
-    yield* searchTopics(search, uid, topics)
+    const deletedFromNow = (topic: TopicName) =>
+      proxies.get(topic)?.sessions.get(subscriber.sid)?.deletedFromNow()
+    yield* searchTopics(search, uid, topics, deletedFromNow)
   }
 
   #search(
@@ -216,6 +218,7 @@ export class Answering {
       ts,
       asked,
       frames,
+      atOnce: this.#deps.spread(),
       more(data, topic) {
         debts.charge(payer, work.question)
         return more(data, topic)
@@ -227,7 +230,7 @@ export class Answering {
 
   async *#list(answer: Answer, part: ListPart): Steps {
     const { reader, to, ts } = answer
-    const { cards, ask, debts, rows } = this.#deps
+    const { cards, ask, debts, rows, spread } = this.#deps
     const { uid } = reader.subscriber
     const payer = payerOf(reader.subscriber)
     // One question for its place in the list, and one for its row.
@@ -235,7 +238,11 @@ export class Answering {
     const frames = new ListFrames(to, ts)
     const offline = (topic: TopicName) => this.#deps.proxies.get(topic)?.shownOffline(uid)
     const list = (until: number) =>
-      meList(neededList(reader.subscriber, part), { uid, payer, cards, ask, offline, rows }, until)
+      meList(
+        neededList(reader.subscriber, part),
+        { uid, payer, cards, ask, offline, rows, spread },
+        until,
+      )
     const steps = this.#lists.inTurn(answer, part.topics.length, list)
     if (!(yield* this.#framed(answer, frames, steps))) return
     yield frames.count === 0 ? [ctrlMessage(to, 204, ts, { what: 'sub' })] : frames.rest()

@@ -39,23 +39,20 @@ export class HeardDeletions {
 
 /** The frames of one answer that are messages. They may wait for a slow client, and be deleted meanwhile. */
 export class PageFrames {
-  /** For the topic whose page is being written. Undefined: the session has no stream of it. */
-  isDeleted: IsDeleted | undefined
-  readonly #seqs = new WeakMap<ServerMessage, number>()
+  readonly #isDeleted: IsDeleted | undefined
+  readonly #checks = new WeakMap<ServerMessage, () => boolean>()
 
+  /** `isDeleted`: of the answer's topic. Undefined: the session has no stream of it, or there are many. */
   constructor(isDeleted?: IsDeleted) {
-    this.isDeleted = isDeleted
+    this.#isDeleted = isDeleted
   }
 
   /** `frame` is the message `seq`. Returns it. */
-  add(frame: ServerMessage, seq: number): ServerMessage {
-    this.#seqs.set(frame, seq)
+  add(frame: ServerMessage, seq: number, isDeleted = this.#isDeleted): ServerMessage {
+    if (isDeleted !== undefined) this.#checks.set(frame, () => isDeleted(seq))
     return frame
   }
 
   /** True if the frame must not be sent any more. */
-  readonly isStale = (frame: ServerMessage): boolean => {
-    const seq = this.#seqs.get(frame)
-    return seq !== undefined && this.isDeleted?.(seq) === true
-  }
+  readonly isStale = (frame: ServerMessage): boolean => this.#checks.get(frame)?.() === true
 }

@@ -68,8 +68,8 @@ export class Hub implements Topics {
       self: NodeIndex
       bootId: number
       partitions: number
-      /** See Logins. */
       loginLeaseMs: number
+      spread: () => number
       /** See Answering. Pages that wait for their turn have half as much, and so have backlogs. */
       longAnswerBytes?: number
       heapRoom?: HeapRoom
@@ -121,7 +121,7 @@ export class Hub implements Topics {
       isAttached: (sid, topic) => this.isAttached(sid, topic),
     })
     this.#groupCounts = new GroupCounts(ask, clock)
-    this.inspection = new Inspection(partitions, calls)
+    this.inspection = new Inspection(partitions, calls, deps.spread)
     this.#logins = new Logins({
       partitions,
       leaseMs: deps.loginLeaseMs,

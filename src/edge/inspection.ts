@@ -7,6 +7,7 @@ import { limits } from '../limits.ts'
 import type { PageMessage, TopicMessage } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { Calls } from './calls.ts'
+import type { Spread } from './distance.ts'
 import { Unanswered } from './topics.ts'
 
 /** A place in a list of all users, groups or files: behind `name` in a partition. '': at its beginning. */
@@ -23,6 +24,9 @@ export interface ListPage<T> {
   readonly next: ListPlace | null
 }
 
+/** Some of one partition, and the last that was looked at; null: there are no more. */
+type EntityPage = [readonly AdminLists[keyof AdminLists][], string | null]
+
 /** Users, groups or files that one page looks at when few of them are wanted. */
 const maxLookedAt = 2_000
 /** Partitions that one page looks at. Each takes a round trip, also an empty one, and a command waits only for seconds. */
@@ -33,8 +37,10 @@ const lastFileId = fileIdFromBytes(new Uint8Array(fileIdBytes).fill(255))
 export class Inspection {
   readonly partitions: number
   readonly #calls: Calls
+  readonly #spread: Spread
 
-  constructor(partitions: number, calls: Calls) {
+  constructor(partitions: number, calls: Calls, spread: Spread = () => 1) {
+    this.#spread = spread
     this.partitions = partitions
     this.#calls = calls
   }
@@ -72,9 +78,17 @@ export class Inspection {
     const found: AdminLists[W][] = []
     const end = partition + partitionsPerPage
     let lookedAt = 0
+    /** The pages that come next: that of this place, and the first ones of the partitions behind it. */
+    const asked = new Map<GroupId, Promise<EntityPage | undefined>>()
     while (partition <= this.partitions) {
       if (lookedAt >= maxLookedAt || partition === end) return { found, next: { partition, name } }
-      const page = await this.#entities(partition, what, name, withUnfinished)
+      const askedEnd = Math.min(partition + this.#spread(), end, this.partitions + 1)
+      for (let id = partition; id < askedEnd; id++) {
+        const after = id === partition ? name : ''
+        if (!asked.has(id)) asked.set(id, this.#entities(id, what, after, withUnfinished))
+      }
+      const page = await asked.get(partition)
+      asked.delete(partition)
       if (page === undefined) return undefined
       const [some, last] = page
       for (const one of some as readonly AdminLists[W][]) {
@@ -94,13 +108,12 @@ export class Inspection {
     return (await this.#entities(partition, 'files', lastFileId)) !== undefined
   }
 
-  /** Some of one partition behind `after`, and the last that was looked at; null: there are no more. */
   async #entities(
     partition: GroupId,
     what: keyof AdminLists,
     after: string,
     withUnfinished: WithUnfinished = false,
-  ): Promise<[readonly AdminLists[keyof AdminLists][], string | null] | undefined> {
+  ): Promise<EntityPage | undefined> {
     const answer = await this.#call(partition, (call) => [
       topicKinds.list,
       call,

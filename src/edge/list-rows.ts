@@ -3,14 +3,16 @@ import { jsonSize } from '../chat/json-memory.ts'
 import { FairQueue, limits } from '../limits.ts'
 import type { Clock, Metrics, Timers } from '../ports.ts'
 import type { Calls } from './calls.ts'
+import type { Spread } from './distance.ts'
 import { FairPlaces } from './fair-places.ts'
 import type { KeptPages } from './kept-pages.ts'
 import { lruCache } from './lru-cache.ts'
 import { work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
 
-/** Rows of one list that are asked for at the same time. */
+/** Rows of one list that are asked for at the same time: at first and of near nodes, and at most. */
 const rowsAtOnce = 16
+const maxRowsAtOnce = 128
 /** Rows of all lists that are under way. Nobody knows their size before they come. Above: they wait, and users take turns. */
 export const maxRowsUnderWay = 512
 /** A row keeps its place for so long, ms. Otherwise an owner that hangs would stop all lists. */
@@ -32,6 +34,7 @@ type Fetched = readonly Json[] | 'dropped' | undefined
 
 interface ListRowsDeps {
   readonly calls: Pick<Calls, 'lacksOwner'>
+  readonly spread: Spread
   readonly pages: KeptPages
   readonly debts: Pick<WorkDebts, 'charge' | 'paid'>
   readonly clock: Clock
@@ -78,7 +81,8 @@ export class ListRows {
     until?: number,
   ): AsyncGenerator<Json[] | undefined, void> {
     for (let at = 0, isFirst = true; at < items.length; isFirst = false) {
-      const some = items.slice(at, at + rowsAtOnce)
+      const most = isFirst ? rowsAtOnce : Math.min(maxRowsAtOnce, rowsAtOnce * this.#deps.spread())
+      const some = items.slice(at, at + most)
       const rows: Json[] = []
       let count = await this.#together(payer, some, fetch, rows, isFirst ? until : undefined)
       if (count === 0) {

@@ -8,11 +8,13 @@ import { clientTopicName, kindOf, otherUser } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AskEntity, Cards } from './cards.ts'
+import type { Spread } from './distance.ts'
 import type { ListRows } from './list-rows.ts'
 import { rowOfMember } from './lost-changes.ts'
 
-/** Times that are asked for at the same time. */
+/** Times that are asked for at the same time: of near nodes, and at most. */
 const timesAtOnce = 128
+const maxTimesAtOnce = 1_024
 
 /** The place of a topic without news. Before the others, such topics could fill every page. */
 const last = Number.MAX_SAFE_INTEGER
@@ -29,6 +31,7 @@ export interface MeListDeps {
   readonly payer: string
   readonly ask: AskEntity
   readonly cards: Cards
+  readonly spread: Spread
 }
 
 /**
@@ -65,8 +68,9 @@ export async function inOrder(
 ): Promise<Item[] | undefined> {
   if (topics.length < 2) return topics.slice(0, limit)
   const found: { readonly item: Item; readonly at: number }[] = []
-  for (let from = 0; from < topics.length; from += timesAtOnce) {
-    const items = topics.slice(from, from + timesAtOnce)
+  const atOnce = Math.min(maxTimesAtOnce, timesAtOnce * deps.spread())
+  for (let from = 0; from < topics.length; from += atOnce) {
+    const items = topics.slice(from, from + atOnce)
     const times = await Promise.all(
       items.map((item) => changeOf(item, { ims, hidden }, deps, until)),
     )

@@ -11,7 +11,7 @@ const maxRemoved = 16
 
 /**
  * Finds the first message that the reader may see and that was written at `time` (ms) or later, and sends its number. It
- * halves the history with each question to the owner, so a million messages take 20.
+ * halves the history with each question to the owner, so a million messages take 20. A far owner gets several at once.
  */
 export async function* findMessageAt(
   search: MessageSearch,
@@ -28,11 +28,18 @@ export async function* findMessageAt(
   let found = last[0]
   let low = Math.max(asked.since ?? 1, 1)
   while (low < found) {
-    const middle = Math.floor((low + found) / 2)
-    const before = await newestBefore(search, middle + 1)
-    if (before instanceof ServerMessage) return yield [before]
-    if (before !== null && before[2] >= time) found = before[0]
-    else low = middle + 1
+    const count = Math.min(search.atOnce, found - low)
+    const stride = (found - low) / (count + 1)
+    const places = Array.from({ length: count }, (_, i) => low + Math.floor((i + 1) * stride))
+    const newest = await Promise.all(places.map((place) => newestBefore(search, place + 1)))
+    for (const [i, before] of newest.entries()) {
+      if (before instanceof ServerMessage) return yield [before]
+      if (before !== null && before[2] >= time) {
+        found = before[0]
+        break
+      }
+      low = (places[i] as number) + 1
+    }
   }
   yield [ctrlMessage(to, 200, ts, { what: 'data', seq: found })]
 }

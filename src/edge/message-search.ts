@@ -3,7 +3,7 @@ import type { HistoryPart } from '../chat/outcome.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { clientTopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { PageFrames } from './heard-deletions.ts'
+import type { IsDeleted, PageFrames } from './heard-deletions.ts'
 import { refusalIn } from './reads.ts'
 import type { FirstPage, HistoryPage, ReadAnswer } from './reads.ts'
 import type { Steps } from './long-answers.ts'
@@ -27,6 +27,8 @@ export interface MessageSearch {
   readonly asked: DataQuery
   /** Learns which frame is which message. */
   readonly frames: PageFrames
+  /** Questions that are asked at the same time, where the order allows that. */
+  readonly atOnce: number
   /** Asks the owner of a topic for the next part, in the name of the reader. Undefined: there is no answer. */
   readonly more: (data: DataQuery, topic?: TopicName) => Promise<ReadAnswer | undefined>
   /** So many messages were looked through, which had so many bytes. */
@@ -81,58 +83,68 @@ export async function* searchTopic(
 /** What a search in all topics takes for one that cannot be read: that must not hide those behind it (P11). */
 export const unreadableTopic: ReadAnswer = { parts: [], page: null }
 
+/** One of many topics that are searched. */
+interface Searched {
+  readonly topic: TopicName
+  /** As the client knows it. Null until a page has come. */
+  name: string | null
+  readonly found: number[]
+  /** Where its next step begins. 0: at its newest message; after a step: there is none. */
+  before: number
+}
+
 /**
- * The latest messages with some words in each of these topics, and then a ctrl with their numbers by topic. It ends at a
- * topic whose owner does not answer, and says that there may be more. It holds no page between two steps either.
+ * The latest messages with some words in each of these topics, and then a ctrl with their numbers by topic. It ends when
+ * an owner does not answer, and says that there may be more. It holds no page between two steps either.
  */
 export async function* searchTopics(
-  { to, ts, asked, frames, more, charge }: MessageSearch,
+  { to, ts, asked, frames, atOnce, more, charge }: MessageSearch,
   uid: UserId,
   topics: readonly TopicName[],
+  deletedFromNow: (topic: TopicName) => IsDeleted | undefined,
 ): Steps {
-  const found: { [topic: string]: number[] } = {}
   const limit = asked.limit ?? fewMessages
-  let count = 0
+  const all = topics
+    .slice(0, maxTopics)
+    .map((topic): Searched => ({ topic, name: null, found: [], before: 0 }))
   let looked = 0
-  let isAll = true
-  /** Where the next step in the topic begins. 0: at its newest message, or there is none. Null: the search has ended. */
-  let before = 0 as number | null
+  let isAll = all.length === topics.length
+  let isUnanswered = false
 
-  const step = async (topic: TopicName, numbers: number[]): Promise<ServerMessage[]> => {
-    const query = { ...asked, before: before ?? 0, limit: limit - numbers.length }
-    const answer = await more(query, topic)
+  const step = async (it: Searched): Promise<ServerMessage[]> => {
+    const isDeleted = deletedFromNow(it.topic)
+    const query = { ...asked, before: it.before, limit: limit - it.found.length }
+    const answer = await more(query, it.topic)
     const next = partOf(answer)
-    before = 0
+    it.before = 0
     if (answer === unreadableTopic) isAll = false
     // Nothing is there, the user may not read it, or nobody can. Whoever is in debt waits here, too.
     if (next === null) return []
     if (next?.page === undefined || !isUnderstood(next.part, asked)) {
-      before = null
-      return [ended(to, ts, count, { found }, { more: true })]
+      isUnanswered = true
+      return []
     }
     const { part, page } = next
     looked += countOf(part)
     charge(countOf(part), page.bytes)
-    const name = clientTopicName(topic, uid, part.anonymous)
-    for (const [seq] of page.messages) (found[name] ??= numbers).push(seq)
-    count += page.messages.length
-    before = restOf(part, page, 1)
-    return messagesOf(name, part, page, frames)
+    it.name = clientTopicName(it.topic, uid, part.anonymous)
+    it.found.push(...page.messages.map(([seq]) => seq))
+    it.before = restOf(part, page, 1)
+    return messagesOf(it.name, part, page, frames, isDeleted)
   }
 
-  for (const [i, topic] of topics.entries()) {
-    if (i === maxTopics || looked >= maxLooked) {
-      isAll = false
-      break
-    }
-    const numbers: number[] = []
-    before = 0 as number | null
-    do {
-      yield step(topic, numbers)
-      if (before === null) return
-    } while (before > 0 && numbers.length < limit && looked < maxLooked)
-    isAll &&= before === 0
+  let open = all
+  const goesOn = (): boolean => open.length > 0 && looked < maxLooked && !isUnanswered
+  while (goesOn()) {
+    const some = open.slice(0, atOnce)
+    yield Promise.all(some.map(step)).then((messages) => messages.flat())
+    const unfinished = some.filter(({ before, found }) => before > 0 && found.length < limit)
+    open = [...unfinished, ...open.slice(atOnce)]
   }
+  isAll &&= !isUnanswered && open.length === 0 && all.every(({ before }) => before === 0)
+  const hits = all.filter(({ found }) => found.length > 0)
+  const count = hits.reduce((sum, { found }) => sum + found.length, 0)
+  const found = Object.fromEntries(hits.map((it) => [it.name, it.found]))
   yield [ended(to, ts, count, { found }, isAll ? {} : { more: true })]
 }
 
@@ -158,9 +170,14 @@ function messagesOf(
   part: HistoryPart,
   page: HistoryPage,
   frames: PageFrames,
+  isDeleted?: IsDeleted,
 ): ServerMessage[] {
   return page.messages.map(([seq, from, ts, head, content]) =>
-    frames.add(dataMessage(topic, { seq, from, ts, head, content }, part.anonymous), seq),
+    frames.add(
+      dataMessage(topic, { seq, from, ts, head, content }, part.anonymous),
+      seq,
+      isDeleted,
+    ),
   )
 }
 

@@ -1,4 +1,5 @@
 import { Gate } from '../backup/gate.ts'
+import { spreadOver } from '../edge/distance.ts'
 import { HeapRoom } from '../edge/heap-room.ts'
 import { Hub } from '../edge/hub.ts'
 import { LoginDetour } from '../edge/login-detour.ts'
@@ -105,7 +106,8 @@ export class TopicLayer {
         listeners: this.hub.countListeners() + this.owner.countListeners(),
       }),
     })
-    this.hub = new Hub({ ...deps, post, heapRoom: this.heapRoom, tracing: trace })
+    const spread = spreadOver(deps)
+    this.hub = new Hub({ ...deps, spread, post, heapRoom: this.heapRoom, tracing: trace })
     this.#detour = new LoginDetour({ ...deps, post, hub: this.hub })
     this.owner = new TopicOwner({
       ...deps,

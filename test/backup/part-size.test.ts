@@ -185,10 +185,13 @@ test.each([
     })
     const bring = async (): Promise<void> => {
       for (const row of [...w.rows.get(team)!.values()].toSorted((a, b) => a.table - b.table))
-        await topic.take(row, {
-          key: rowKey(entityKey(team), row.table, row.key),
-          value: row.value,
-        })
+        await topic.take(
+          { ...row, entity: entityKey(team) },
+          {
+            key: rowKey(entityKey(team), row.table, row.key),
+            value: row.value,
+          },
+        )
       await topic.end()
     }
     await line.use(bring())

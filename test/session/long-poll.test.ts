@@ -1,9 +1,13 @@
-import { expect, test } from 'vitest'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { Socket } from 'node:net'
+import { expect, onTestFinished, test } from 'vitest'
 import { MemoryShare } from '../../src/limits.ts'
 import { LongPoll } from '../../src/session/long-poll.ts'
 import type { PollDone } from '../../src/session/long-poll.ts'
+import { pollKeepAliveMs } from '../../src/session/long-polling.ts'
 import { UntakenFrames } from '../../src/session/untaken-frames.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
+import { stockKey, TestEdge } from './edge-fixture.ts'
 
 const bounds = { frames: 10, bytes: 1_000 }
 
@@ -80,4 +84,16 @@ test('as at a WebSocket, one message may exceed the bound, also behind others', 
   const { poll } = opened()
   const [small, large] = [Buffer.alloc(10), Buffer.alloc(bounds.bytes)]
   expect([small, large, small].map((it) => poll.push(it))).toEqual([true, true, false])
+})
+
+test('the connection of a poll is kept for longer than others: a slow line brings the answer late', async () => {
+  await using edge = await TestEdge.open()
+  const sockets: Socket[] = []
+  const note = (it: unknown): void => void sockets.push((it as { socket: Socket }).socket)
+  subscribe('http.server.response.finish', note)
+  onTestFinished(() => void unsubscribe('http.server.response.finish', note))
+  await fetch(`http://127.0.0.1:${edge.port}/v0/channels/lp?apikey=${stockKey}`, {
+    method: 'POST',
+  })
+  expect(sockets.find((it) => it.localPort === edge.port)?.timeout).toBe(pollKeepAliveMs)
 })

@@ -271,6 +271,7 @@ test('what still comes for a proxy that everybody left does not take its success
     loginLeaseMs: 10_000,
     post: (_to, message) => sent.push(message) > 0,
     nodes: () => [],
+    spread: () => 1,
     clock: time,
     timers: time,
     logger: silentLogger,

@@ -41,7 +41,13 @@ function bench(room = Infinity) {
   const memory = new MemoryShare(room, { set() {} })
   const debts = { charge() {}, stopwatch() {}, chargeTime() {}, paid() {} }
   const base = { ask, askIfReadable: ask, calls, debts, pages: new KeptPages(memory) }
-  const more = { clock: time, timers: time, metrics: noMetrics, proxies: new Map() }
+  const more = {
+    clock: time,
+    timers: time,
+    metrics: noMetrics,
+    proxies: new Map(),
+    spread: () => 1,
+  }
   const deps = { ...base, ...more, rows: new ListRows({ ...base, ...more } as never) }
   const answering = new Answering({ ...deps, cards: new Cards(ask as never) } as never)
   const searches = new Searches(deps as never)

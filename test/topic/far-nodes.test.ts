@@ -1,0 +1,109 @@
+import { describe, expect, test } from 'vitest'
+import type { Command } from '../../src/chat/command.ts'
+import { spreadOver } from '../../src/edge/distance.ts'
+import { listBeginning } from '../../src/edge/inspection.ts'
+import { grpTopic, meTopic } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { account, Client, World } from './world.ts'
+
+// Long answers are the same whether their owners are near or far. Of far ones they ask more at once.
+
+const anna = userIdFromHalves(3, 1)
+
+test.each([
+  [[undefined, 0.2], 1],
+  [[1, 4], 1],
+  [[1, 30], 8],
+  [[300, 1], 16],
+])('with round trips of %j ms, %i times as much is asked at once', (rtts, spread) => {
+  const linkTo = (node: number) => ({ leastRttMs: rtts[node] })
+  expect(spreadOver({ nodes: () => rtts.keys(), linkTo })()).toBe(spread)
+})
+
+/** Anna is on node 2, and has so many groups, which node 1 owns. `rounds` counts how often node 2 must wait for node 1. */
+async function scene(rttMs: number, groups: number, partitions = 4) {
+  const world = await new World(2, undefined, partitions).start(1)
+  await account(world, 1, anna, 'anna')
+  const client = new Client(world, 2, anna, 'sa')
+  const names = Array.from({ length: groups }, (_, i) => grpTopic(9, i + 1))
+  for (const name of names) client.send(name, { kind: 'sub', create: 'grp' })
+  await world.settle(1_000)
+  await client.me()
+  world.links.set('2 1', { leastRttMs: rttMs, whenArrived: () => false })
+
+  const rounds = async (begin: () => void): Promise<number> => {
+    const { topics } = world.node(1)
+    const receive = topics.receive.bind(topics)
+    const held: Parameters<typeof receive>[] = []
+    topics.receive = (...it) => void (it[0] === 1 ? receive(...it) : held.push(it))
+    client.got.length = 0
+    begin()
+    let count = 0
+    for (; ; count++) {
+      await world.settle(60)
+      if (held.length === 0) break
+      for (const it of held.splice(0)) receive(...it)
+    }
+    topics.receive = receive
+    return count
+  }
+  return { world, client, names, rounds }
+}
+
+describe.each([
+  { rttMs: 1, list: 24, search: 44, jump: 10, groups: 32 },
+  { rttMs: 80, list: 6, search: 5, jump: 5, groups: 2 },
+])('with round trips of $rttMs ms', ({ rttMs, list, search, jump, groups }) => {
+  test(`a list of 300 chats takes ${list} rounds`, async () => {
+    const { client, names, rounds } = await scene(rttMs, 300)
+    const get: Command = { kind: 'get', query: { what: ['sub'] } }
+    expect(await rounds(() => client.send(meTopic(anna), get))).toBe(list)
+    const rows = client.got.flatMap(({ meta }) => meta?.sub ?? [])
+    expect(rows.map(({ topic }) => topic).toSorted()).toEqual(names.toSorted())
+  })
+
+  test(`a search in 40 chats takes ${search}`, async () => {
+    const { world, client, names, rounds } = await scene(rttMs, 40)
+    const [long, short] = [names[3]!, names[30]!]
+    for (const topic of [long, short]) client.publish(topic, 'lunch')
+    for (let n = 0; n < 2_100; n++) {
+      client.publish(long, n === 1_500 ? 'lunch' : 'other')
+      if (n % 100 === 0) await world.settle()
+    }
+    await world.settle()
+    const get: Command = { kind: 'get', query: { what: ['data'], data: { search: 'lunch' } } }
+    expect(await rounds(() => client.send(meTopic(anna), get))).toBe(search)
+    expect(client.got.at(-1).ctrl.params).toEqual({
+      what: 'data',
+      count: 3,
+      found: { [long]: [1_502, 1], [short]: [1] },
+    })
+    expect(client.got.filter(({ data }) => data !== undefined)).toHaveLength(3)
+  })
+
+  test(`the first of 300 messages since a time is found in at most ${jump}`, async () => {
+    const { world, client, names, rounds } = await scene(rttMs, 1)
+    const [topic] = names as [(typeof names)[0]]
+    const times: number[] = []
+    for (let n = 0; n < 300; n++) {
+      times.push(world.time.now())
+      client.publish(topic, 'hello')
+      await world.settle(10)
+    }
+    for (const seq of [1, 2, 17, 18, 150, 299, 300]) {
+      const data = { time: times[seq - 1]!, limit: 1 }
+      const get: Command = { kind: 'get', query: { what: ['data'], data } }
+      expect(await rounds(() => client.send(topic, get))).toBeLessThanOrEqual(jump)
+      expect(client.got).toMatchObject([{ ctrl: { code: 200, params: { seq } } }])
+    }
+  })
+
+  test(`the groups of 32 partitions are listed in ${groups}`, async () => {
+    const { world, names, rounds } = await scene(rttMs, 50, 32)
+    const { inspection } = world.node(2).hub
+    let page: ReturnType<typeof inspection.list> | undefined
+    const begin = () => (page = inspection.list('groups', listBeginning, () => true, 100))
+    expect(await rounds(begin)).toBe(groups)
+    expect(await page).toMatchObject({ found: { length: names.length }, next: null })
+  })
+})
