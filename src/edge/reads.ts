@@ -68,7 +68,7 @@ const maxUnpaid = 16
 /** A page of at most this size is kept however long it must wait, if the node has room, bytes. To read it again would cost more. */
 const smallPageBytes = 16 * 1024
 
-/** `dropped`: there was no room for it, here or on the link. Undefined: it did not come. */
+/** `dropped`: it came, but was not kept. Undefined: it did not come. */
 export type FirstPage = HistoryPage | 'dropped' | undefined
 
 /** An answer of which only the page of history is missing. Only that is asked for again. */
@@ -94,12 +94,11 @@ export class AwaitedPage {
   }
 
   /** `unpaid`: how many pieces of work wait for the debt of `payer`. */
-  take(page: FirstPage, payer = '', unpaid = 0): void {
+  take(page: HistoryPage | undefined, payer = '', unpaid = 0): void {
     const [resolve, reactions] = [this.#resolve, this.#reactions]
     this.#resolve = null
     this.#reactions = undefined
-    if (resolve === null) return
-    if (page === undefined || page === 'dropped') return resolve(page)
+    if (resolve === null || page === undefined) return resolve?.(undefined)
     if (this.#page === null) return resolve({ ...page, reactions })
     const bytes = bytesOfMessages(page.messages) + bytesOfReactions(reactions)
     const waitsLong = unpaid >= maxUnpaid && !this.#isSearch && bytes > smallPageBytes

@@ -148,7 +148,7 @@ export class Requests {
         return history === undefined ? 'done' : 'more'
       },
       failed: (why) => {
-        if (awaited !== null) return awaited.take(why === 'queue-full' ? 'dropped' : undefined)
+        if (awaited !== null) return awaited.take(undefined)
         settle?.(!errors[why].definite)
         this.#unanswered(from, request, place, truly(why, command, isDoubted), done)
       },

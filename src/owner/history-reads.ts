@@ -116,7 +116,7 @@ export class OwnerReads {
     const line = part.search === undefined ? this.#pages : this.#searches
     this.#read(read, after, this.#inTurn(line, topic, find), (page) => {
       if (page === null) this.#refuse(from, call, partition.id, 'queue-full')
-      else this.#send(read, uid, page, pageBytes)
+      else this.#send(read, uid, page, pageBytes, mayShrink ? part : undefined)
     })
   }
 
@@ -242,12 +242,13 @@ export class OwnerReads {
     }
   }
 
-  /** `pageBytes`: undefined if the node that asks knows only complete pages. */
+  /** `pageBytes`: undefined if the node that asks knows only complete pages. `part`: its reader goes on wherever the page is cut. */
   #send(
     { from, call, partition }: OpenRead,
     reader: string,
     found: PastPage,
     pageBytes: number | undefined,
+    part?: HistoryPart,
   ): void {
     const { messages, cutAt, bytes } = found
     const page = messages.map(pageMessage)
@@ -259,7 +260,11 @@ export class OwnerReads {
     this.#windows.offer(from, reader, {
       bytes: messages.reduce((sum, it) => sum + it.bytes, 0),
       send: () => void (this.#large.send(from, reader, answer) || refuse()),
-      refuse,
+      // An error would end the answer, and stock apps do not ask again. But whoever wants one message takes none for a removed one.
+      refuse: (hasWaited) => {
+        if (!hasWaited || part === undefined || part.limit === 1) return refuse()
+        this.#post(from, [topicKinds.page, call, [], part.ranges.at(-1)?.[1] ?? null, 0])
+      },
     })
   }
 

@@ -32,7 +32,8 @@ export interface PageWindowsDeps {
 export interface OfferedPage {
   readonly bytes: number
   send(): void
-  refuse(): void
+  /** `hasWaited`: for all its time. Otherwise there was no memory for that. */
+  refuse(hasWaited: boolean): void
 }
 
 /** The pages of one reader that wait, oldest first, each with what ends its timer. */
@@ -106,11 +107,12 @@ export class PageWindows {
     const window = this.#windowOf(to)
     if (window.readers.size === 0 && window.hasRoom(page.bytes)) return this.#send(to, window, page)
     const reader = window.readers.get(readerName) ?? { pages: new Map(), bytes: 0 }
-    if (reader.bytes + page.bytes > maxWaitingBytes - window.waiting) return this.#refuse(page)
+    if (reader.bytes + page.bytes > maxWaitingBytes - window.waiting)
+      return this.#refuse(page, false)
     sometimes(true, 'owner: a page waited for room on its link')
     const giveUp = (): void => {
       this.#takeOut(window, readerName, page)
-      this.#refuse(page)
+      this.#refuse(page, true)
       this.#release(to, window)
     }
     reader.pages.set(page, this.#deps.timers.after(maxPageWaitMs, giveUp))
@@ -169,8 +171,8 @@ export class PageWindows {
     this.#waiting.set([...this.#windows.values()].reduce((sum, it) => sum + it.waiting, 0))
   }
 
-  #refuse(page: OfferedPage): void {
+  #refuse(page: OfferedPage, hasWaited: boolean): void {
     this.#refused.add()
-    page.refuse()
+    page.refuse(hasWaited)
   }
 }

@@ -45,7 +45,7 @@ test.each<[string, (client: Client, i: number) => void]>([
   expect(world.waiting.get(link)! - crowdedBytes).toBeLessThan(14 * large.length)
   expect(await other.ask(group, desc)).toMatchObject({ desc: { public: { note: large } } })
   expect(await greedy.ask(group, desc)).toMatchObject(refused)
-  await world.settle(5_000) // pages that were refused are asked for again
+  await world.settle(1_000)
   expect(await greedy.ask(group, desc)).toHaveProperty('desc')
 })
 

@@ -110,7 +110,7 @@ test('a search in all topics costs its user something for each, even if nothing 
   await a.sub(meTopic(anna))
   const charge = vi.spyOn(debts, 'charge')
   const id = a.send(meTopic(anna), get('data', { data: { search: 'needle' } }))
-  await world.settle()
+  await world.settle(500)
   expect(a.answer(id)).toMatchObject({ code: 204 })
   const costs = charge.mock.calls.filter(([payer]) => payer === anna).map(([, ms]) => ms)
   const sum = costs.reduce((all, ms) => all + ms, 0)

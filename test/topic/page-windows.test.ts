@@ -197,11 +197,11 @@ describe('between nodes', () => {
     return { world, one, two, arrive }
   }
 
-  test('a first page that found no room is asked for again, and the reader gets all, once', async () => {
+  test('a page that finds no room is asked for again, however long that takes, and its reader gets all, once', async () => {
     const { world, one, two, arrive } = await scene()
     one.send(group, history)
     two.send(group, history)
-    await world.settle(limits.requestDeadlineMs + 1_000)
+    await world.settle(25 * maxPageWaitMs)
     expect([one.data(group).length, two.got]).toEqual([6, []])
     for (let i = 0; i < 30; i++) {
       arrive()

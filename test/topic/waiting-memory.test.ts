@@ -196,7 +196,7 @@ test('a message that did not wait for the answer to a {sub} does not come behind
   reader.send(group, { kind: 'del', what: 'msg', delseq: [{ low: 45 }], hard: false })
   await world.settle()
   letGo()
-  await world.settle()
+  await world.settle(500)
   expect(late.pres('del')).toHaveLength(1)
   expect(seqs(late)).toEqual(upTo(44))
 })
