@@ -68,4 +68,9 @@ export const recommendedRuns: readonly RecommendedRun[] = [
     nemeses: ['kill-owner', 'pause'],
     says: 'people who are away and do not hear of the last message.',
   },
+  {
+    workload: 'backlog',
+    nemeses: ['narrow-all'],
+    says: 'readers who come back and jam a narrow link; backlog-pages does the same by history.',
+  },
 ]

@@ -17,6 +17,7 @@ import { warmUp } from './warm-up.ts'
 import { Load } from './workload/load.ts'
 import { workloads } from './workload/registry.ts'
 import { RevokedAccounts } from './workload/revoked-accounts.ts'
+import { loadsWithout } from './workload/workload.ts'
 import type { Deadline, Prepared, Workload } from './workload/workload.ts'
 import { allReady } from './world/all-ready.ts'
 import type { World } from './world/world.ts'
@@ -160,9 +161,9 @@ function dueOf({
   return minThroughput / (workload.cost ?? 1)
 }
 
-function loadOf({ rate, lanes, nemeses, workload: { withoutLoad } }: RunOptions): Load {
+function loadOf({ rate, lanes, nemeses, workload }: RunOptions): Load {
   const mayBurst = nemeses.some(({ load }) => load === 'burst' || load === 'any')
-  return new Load({ rate, lanes, mayBurst, ...(withoutLoad && { without: withoutLoad }) })
+  return new Load({ rate, lanes, mayBurst, without: loadsWithout(workload) })
 }
 
 interface Skipped {

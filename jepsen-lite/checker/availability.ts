@@ -69,18 +69,24 @@ export const availability: Checker = {
 const longStall = 1e9
 
 /** The harness tells when its own timers come late. Then nothing on this machine had its time. */
-function stoodStill({ facts }: History, from: number, to: number): boolean {
+export function stoodStill(history: History, from: number, to: number): boolean {
+  return stalledFor(history, from, to) >= longStall
+}
+
+/** How long the harness had to wait within that time, ns. */
+export function stalledFor({ facts }: History, from: number, to: number): number {
   const stalls = facts.filter(({ process, f }) => process === 'observer' && f === 'stall')
   const inside = stalls.map(({ time, value }) => {
     const { ms } = value as { readonly ms: number }
     return Math.max(0, Math.min(to, time) - Math.max(from, time - ms * 1e6))
   })
-  return inside.reduce((sum, one) => sum + one, 0) >= longStall
+  return inside.reduce((sum, one) => sum + one, 0)
 }
 
 /** Not what a client waits for: attaching, final reads and changes of members are the harness's own business. */
 const notCounted: ReadonlySet<string> = new Set([
   'attach',
+  'catch-up', // takes as long as the line needs; the checker `crowd` judges it
   'read-all',
   'restored', // from another cluster, which is started for each backup
   'join',

@@ -7,6 +7,7 @@ import { chain } from './chain.ts'
 import type { Checker } from './checker.ts'
 import { connections } from './connections.ts'
 import { coverage } from './coverage.ts'
+import { crowd } from './crowd.ts'
 import { digest } from './digest.ts'
 import { durable } from './durable.ts'
 import { events } from './events.ts'
@@ -93,6 +94,7 @@ export const checkers: readonly Checker[] = [
   served,
   connections,
   fairness,
+  crowd,
   revocation,
   audit,
   coverage,

@@ -4,6 +4,8 @@ import type { PlannedCell } from './cell.ts'
 import { aimedAt, alone, clashes, nemesesOf } from './families.ts'
 import type { Family } from './families.ts'
 import { workloads as everyWorkload } from '../workload/registry.ts'
+import { loadsWithout } from '../workload/workload.ts'
+import type { Workload } from '../workload/workload.ts'
 
 export interface PlanOptions {
   readonly workloads: readonly string[]
@@ -49,11 +51,33 @@ export function planOf(options: PlanOptions): PlannedCell[] {
   })
 }
 
+/** A workload with a crowd has a cell only where a fault calls it. These come last, and are in the quick half, too. */
+function pairsOf(options: PlanOptions): [string, Family][] {
+  const { workloads, families, nemeses } = options
+  const calling = families.filter((family) => nemesesOf(family, nemeses).some(callsCrowd))
+  return [
+    ...squaresOf({ ...options, workloads: workloads.filter((name) => !hasCrowd(name)) }),
+    ...diagonals(workloads.filter(hasCrowd), calling),
+  ]
+}
+
+function named(workload: string): Workload | undefined {
+  return everyWorkload.find(({ name }) => name === workload)
+}
+
+function hasCrowd(workload: string): boolean {
+  return named(workload)?.hasCrowd === true
+}
+
+function callsCrowd({ load }: Nemesis): boolean {
+  return load === 'crowd'
+}
+
 /**
  * The quick half is the squares of a checkerboard that have the colour of the first. A single row or
  * column stays whole: each of its cells is the only one of its family, or of its workload.
  */
-function pairsOf({ workloads, families, isQuick }: PlanOptions): [string, Family][] {
+function squaresOf({ workloads, families, isQuick }: PlanOptions): [string, Family][] {
   const all = diagonals(workloads, families)
   if (isQuick !== true || workloads.length === 1 || families.length === 1) return all
   return all.filter(
@@ -73,8 +97,8 @@ function withoutClashes(
   workload: string,
 ): { able: readonly Nemesis[]; why?: string } {
   const own = clashes.filter((clash) => clash.workload === workload)
-  const { withoutLoad = {} } = everyWorkload.find(({ name }) => name === workload) ?? {}
-  const able = queue.filter(
+  const withoutLoad = loadsWithout(named(workload) ?? {})
+  const able = (hasCrowd(workload) ? queue.filter(callsCrowd) : queue).filter(
     ({ needs, wants = [], load }) =>
       own.every(({ need }) => !needs.includes(need) && !wants.includes(need)) &&
       (load === undefined || load === 'any' || withoutLoad[load] === undefined),

@@ -11,6 +11,7 @@ import { linkNemeses } from './link-nemeses.ts'
 import { loadNemeses } from './load-nemeses.ts'
 import { lostMajority } from './lost-majority.ts'
 import { memberNemeses } from './member-nemeses.ts'
+import { narrowAll } from './narrow-all.ts'
 import type { Nemesis } from './nemesis.ts'
 import { processNemeses } from './process-nemeses.ts'
 import { purge } from './purge.ts'
@@ -40,6 +41,7 @@ export const nemeses: readonly Nemesis[] = [
   // Not in `everything`: other faults complain of an owner that is slow to notice them.
   restartInStall,
   ...slowEverywhere,
+  narrowAll,
   ...zoneNemeses,
   ...edgeNemeses,
   hostile,

@@ -26,7 +26,7 @@ export interface LatencyPoint {
 }
 
 /** Attaching and final reads are the harness's own business, and facts have no latency. */
-const notClientWork: ReadonlySet<string> = new Set(['attach', 'read-all'])
+const notClientWork: ReadonlySet<string> = new Set(['attach', 'catch-up', 'read-all'])
 
 export function clientOperations(history: History): Operation[] {
   return history.operations.filter(

@@ -18,6 +18,8 @@ export interface ListenerOptions {
   readonly via: 'cursor' | 'pages'
   /** How long a connection is kept on average before the listener leaves by himself, ms. */
   readonly stayMs: number
+  /** The only one that he connects to. Missing: any, drawn anew each time. */
+  readonly node?: string
 }
 
 const reconnectMs = [50, 500] as const
@@ -68,7 +70,7 @@ export class Listener {
   async #connect(): Promise<void> {
     const { context, seat, topic, prng, name } = this.#options
     const { nodes, edges = [] } = context.world
-    const node = prng.pick(edges.length > 0 ? edges : nodes)
+    const node = this.#options.node ?? prng.pick(edges.length > 0 ? edges : nodes)
     const onClose = (): void => this.#leave('lost')
     const client = await sitDown(context, seat, { node, topics: [], onClose })
     if (!client) {

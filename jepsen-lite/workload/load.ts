@@ -4,7 +4,17 @@ import type { Prng } from '../prng.ts'
 import { sleep } from '../sleep.ts'
 
 /** What a fault of load makes clients do. A workload for which one means nothing says why. */
-export type LoadKind = 'hot-topic' | 'burst' | 'large-messages'
+export type LoadKind = 'hot-topic' | 'burst' | 'large-messages' | 'crowd'
+
+/** Readers who have missed a backlog, and stay away until a fault calls them. */
+export interface Crowd {
+  /** What all of them together have to get. */
+  readonly bytes: number
+  /** How many have come back and do not have all yet. */
+  readonly behind: number
+  /** Settles when all have set out. */
+  comeBack(): Promise<void>
+}
 
 export interface LoadOptions {
   /** Operations per second asked for, all lanes together. */
@@ -53,6 +63,8 @@ export class Load {
   readonly lanes: number
   readonly usualLanes: number
   readonly rate: number
+  /** A workload that has one puts it here while it prepares. */
+  crowd: Crowd | undefined
   readonly #without: Readonly<Partial<Record<LoadKind, string>>>
   readonly #now: () => number
   readonly #counts = {

@@ -1,5 +1,6 @@
 import { admin } from './admin.ts'
 import { append } from './append.ts'
+import { backlog, backlogPages } from './backlog.ts'
 import { backups } from './backups.ts'
 import { files } from './files.ts'
 import { history } from './history.ts'
@@ -32,4 +33,6 @@ export const workloads: readonly Workload[] = [
   backups,
   hooks,
   push,
+  backlog,
+  backlogPages,
 ]

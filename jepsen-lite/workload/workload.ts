@@ -19,8 +19,19 @@ export interface Workload {
   readonly needs?: readonly Need[]
   /** Faults of load that mean nothing here, and why; they are skipped. */
   readonly withoutLoad?: Readonly<Partial<Record<LoadKind, string>>>
+  /** It has a crowd, and means nothing without a fault that calls it. */
+  readonly hasCrowd?: boolean
   /** Accounts, topics, whatever clients need; before any fault. Rejects with CouldNotRun. */
   prepare(context: WorkloadContext): Promise<Prepared>
+}
+
+/** All faults of load that mean nothing to a workload, and why. */
+export function loadsWithout({
+  withoutLoad,
+  hasCrowd,
+}: Pick<Workload, 'withoutLoad' | 'hasCrowd'>): NonNullable<Workload['withoutLoad']> {
+  const crowd = 'it has no crowd that could come back; take backlog or backlog-pages'
+  return { ...(hasCrowd !== true && { crowd }), ...withoutLoad }
 }
 
 export interface WorkloadContext {

@@ -9,6 +9,7 @@ export class BusyLoad extends Load {
   constructor(options: Partial<LoadOptions> = {}) {
     let ms = 0
     super({ rate: 1, lanes: 4, mayBurst: true, now: () => (ms += 100), ...options })
+    this.crowd = { bytes: 1, behind: 0, comeBack: async () => {} }
   }
 
   override get counts(): LoadCounts {

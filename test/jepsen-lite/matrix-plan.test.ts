@@ -8,7 +8,10 @@ import { nemeses } from '../../jepsen-lite/nemesis/registry.ts'
 import { usualPace } from '../../jepsen-lite/run.ts'
 import { workloads } from '../../jepsen-lite/workload/registry.ts'
 
-const allWorkloads = workloads.map(({ name }) => name)
+const withCrowd = ['backlog', 'backlog-pages']
+/** Those that meet every family. */
+const allWorkloads = workloads.map(({ name }) => name).filter((name) => !withCrowd.includes(name))
+const everything = { workloads: [...allWorkloads, ...withCrowd], families, nemeses }
 const full = (seconds: number) =>
   planOf({ workloads: allWorkloads, families, nemeses, seconds, pace: usualPace(seconds) })
 
@@ -66,7 +69,8 @@ describe('the plan of everything', () => {
   })
 
   test.for([45, 60, 90, 120])('uses every nemesis, with %i s a cell', (seconds) => {
-    const used = new Set(full(seconds).flatMap((cell) => cell.nemeses))
+    const plan = planOf({ ...everything, seconds, pace: usualPace(seconds) })
+    const used = new Set(plan.flatMap((cell) => cell.nemeses))
     expect(nemeses.filter(({ name }) => !used.has(name)).map(({ name }) => name)).toEqual([])
   })
 
@@ -147,12 +151,32 @@ describe('the quick plan', () => {
   })
 
   test('uses every nemesis but those that the README names', () => {
-    const used = new Set(quick(allWorkloads, families).flatMap((cell) => cell.nemeses))
+    const used = new Set(quick(everything.workloads, families).flatMap((cell) => cell.nemeses))
     expect(nemeses.filter(({ name }) => !used.has(name)).map(({ name }) => name)).toEqual([
       'rebalance',
       'grow-shrink',
       'flood',
     ])
+  })
+})
+
+describe('workloads with a crowd', () => {
+  const minute = { ...everything, seconds: 60, pace: usualPace(60) }
+
+  test.for([false, true])('have one cell each, and change no other (quick: %s)', (isQuick) => {
+    expect(planOf({ ...minute, isQuick })).toEqual([
+      ...planOf({ ...minute, isQuick, workloads: allWorkloads }),
+      ...withCrowd.map((workload) => ({ workload, family: 'links', nemeses: ['narrow-all'] })),
+    ])
+  })
+
+  test('alone meet the fault that calls it', () => {
+    expect(full(300).flatMap((cell) => cell.nemeses)).not.toContain('narrow-all')
+  })
+
+  test('have none without its family', () => {
+    const others = families.filter(({ name }) => name !== 'links')
+    expect(planOf({ ...minute, workloads: withCrowd, families: others })).toEqual([])
   })
 })
 
