@@ -30,11 +30,11 @@ export interface Timers {
   /** Runs `task` once, `ms` from now. */
   after(ms: number, task: () => void): Cancel
   /**
-   * Runs `task` every `ms`, the first time within that time. After a stall it runs once, not once for
-   * each missed period.
+   * Runs `task` every `ms`, the first time within that time. A later period may be short, too: measure no time
+   * with it. After a stall it runs once, not once for each missed period.
    */
   every(ms: number, task: () => void): Cancel
-  /** Runs `task` at the end of this turn of the event loop, after all input that is ready now. */
+  /** Runs `task` at the end of this turn of the event loop, after all input that is ready now. Of a chain of such tasks, eight run in one turn. */
   soon(task: () => void): void
 }
 

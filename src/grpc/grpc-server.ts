@@ -174,7 +174,7 @@ export class GrpcServer implements ConnectionServer {
   #opened(socket: Socket): void {
     if (!this.#deps.takesClients()) return void socket.destroy()
     this.#isLeft = false
-    socket.on('close', watchLife(socket, this.#deps.timers))
+    socket.on('close', watchLife(socket, this.#deps))
     this.#injector?.injectConnection(socket)
   }
 

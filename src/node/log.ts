@@ -53,6 +53,7 @@ export function openLog(options: LogOptions): Logger {
     base: { ...options.fields },
     redact: { paths: redacted, censor: '[redacted]' },
     formatters: { level: (label: string) => ({ level: label }) },
+    serializers: { error: (it: unknown) => (it instanceof Error ? it.stack : it) },
     timestamp: () => `,"time":"${new Date().toISOString()}"`,
   }
   return adapt(pino(settings, options.to ?? linesToStdout()))

@@ -1,5 +1,5 @@
 import { FairPlaces } from '../edge/fair-places.ts'
-import type { Cancel, Timers } from '../ports.ts'
+import type { Cancel, Clock, Timers } from '../ports.ts'
 import type { HttpCall } from './http-route.ts'
 import type { SessionMetrics } from './session-metrics.ts'
 import type { SessionOptions } from './session-options.ts'
@@ -11,6 +11,7 @@ type Download = Pick<HttpCall, 'address' | 'response'>
 
 interface DownloadPlacesDeps {
   readonly timers: Timers
+  readonly clock: Pick<Clock, 'monotonic'>
   readonly options: Pick<SessionOptions, 'stallMs'>
   readonly metrics: Pick<SessionMetrics, 'delayedDownloads' | 'hoarders'>
 }
@@ -25,6 +26,7 @@ export class DownloadPlaces {
   /** Each with the bytes that its client had taken at the last look. Null: nothing waited for the client then. */
   readonly #running = new Map<Download, number | null>()
   #looking: Cancel | null = null
+  #lookedAt = -Infinity
 
   constructor(count: number, deps: DownloadPlacesDeps) {
     this.#deps = deps
@@ -52,7 +54,7 @@ export class DownloadPlaces {
     const cancel = timers.after(options.stallMs, () => over.abort())
     metrics.delayedDownloads.add()
     if (this.#looking === null) {
-      // The first look may come at once, so it only notes how far each has come.
+      // What was noted in an earlier wait is too old.
       for (const download of this.#running.keys()) this.#running.set(download, null)
       this.#looking = timers.every(patienceMs, () => this.#cutStalled())
     }
@@ -67,6 +69,9 @@ export class DownloadPlaces {
 
   /** An address that could have another place is in nobody's way. So a flood does not end the slow downloads of others. */
   #cutStalled(): void {
+    const now = this.#deps.clock.monotonic()
+    if (now - this.#lookedAt < 0.9 * patienceMs) return // any period may be short
+    this.#lookedAt = now
     for (const [download, before] of this.#running) {
       const taken = takenOf(download)
       this.#running.set(download, taken)

@@ -162,7 +162,7 @@ export class NewConnections {
     line.push(serve)
   }
 
-  /** A line waits for the debt once, however many come and go. One begins in each turn, or thousands of handshakes would be in one. */
+  /** A line waits for the debt once, however many come and go. Only a few begin in each turn, or thousands of handshakes would be in one. */
   #newLine(address: string): Line {
     const line: Line = []
     const later = (): void =>

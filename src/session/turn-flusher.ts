@@ -17,8 +17,8 @@ const highShare = 1 / 2
 /** A slow queue stops being slow when it has fallen to this share. */
 const lowShare = 1 / 8
 /**
- * Sockets that are written to before the event loop runs again; the rest follow then. About 1 ms of
- * work.
+ * Sockets that are written to before other work at the end of the turn goes on. About 1 ms of work.
+ * The event loop runs again after eight such slices at the latest (`Timers.soon`).
  */
 const socketsPerSlice = 200
 /**

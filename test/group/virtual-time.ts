@@ -27,7 +27,12 @@ export class VirtualTime implements Timers, Clock {
   }
 
   every(ms: number, run: () => void): Cancel {
-    return this.#add({ at: this.#now + ms, order: this.#order++, run, every: ms })
+    return this.#add({
+      at: (Math.floor(this.#now / ms) + 1) * ms,
+      order: this.#order++,
+      run,
+      every: ms,
+    })
   }
 
   soon(run: () => void): void {
@@ -100,7 +105,7 @@ export class VirtualTime implements Timers, Clock {
 
   #fire(task: Task): void {
     if (task.every === null) this.#tasks.splice(this.#tasks.indexOf(task), 1)
-    else task.at = this.#now + task.every
+    else task.at = (Math.floor(this.#now / task.every + 1e-9) + 1) * task.every
     task.run()
   }
 }

@@ -7,10 +7,10 @@ import { VirtualTime } from '../peer/virtual-time.ts'
 
 /** After how many seconds a connection is cut. `each` runs in every second before. */
 function cutAfter(each: (socket: { bytesRead: number; bytesWritten: number }, s: number) => void) {
-  const time = new VirtualTime()
+  const time = new VirtualTime(0)
   let isCut = false
   const socket = { bytesRead: 0, bytesWritten: 0, destroy: () => (isCut = true) }
-  watchLife(socket as unknown as Socket, time)
+  watchLife(socket as unknown as Socket, { clock: time, timers: time })
   for (let s = 0; s < 1_000; s++) {
     if (isCut) return s
     each(socket, s)

@@ -134,3 +134,9 @@ test('a name asked for twice is one metric; with another kind it is a bug (ADMIN
   expect(await metrics.text()).toContain('flotilla_a_total 2')
   expect(() => metrics.gauge('a_total', 'A.')).toThrow('ADMIN-1')
 })
+
+test('an error in a line has its message and its stack', () => {
+  const { log, lines } = captured()
+  log.error({ error: new RangeError('too far') }, 'a rule failed')
+  expect(lines[0].error).toMatch(/^RangeError: too far\n +at /)
+})

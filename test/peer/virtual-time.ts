@@ -34,7 +34,7 @@ export class VirtualTime implements Clock, Timers {
   every(ms: number, task: () => void): () => void {
     let cancel = () => {}
     const arm = (): void => {
-      cancel = this.after(ms, () => {
+      cancel = this.after((Math.floor(this.#now / ms + 1e-9) + 1) * ms - this.#now, () => {
         arm()
         task()
       })

@@ -119,7 +119,7 @@ test('while others wait, a download is cut if its client takes nothing', async (
   time.advance(3 * patienceMs)
   expect(cut()).toEqual([])
   await get('late', 5)
-  time.advance(patienceMs) // a real timer may end its first period at once
+  time.advance(patienceMs) // the first look only notes how far each has come
   expect(cut()).toEqual([])
   reader.socket.removeAllListeners('data').resume()
   await eventually(() => begun.get('read')!.writableLength === 0)
@@ -150,4 +150,15 @@ test('a download does not wait for ever', async () => {
   late.socket.resume()
   expect(await late.status()).toBe(503)
   expect(begun.has('late')).toBe(false)
+})
+
+test('a download has all its time, also if the looks come sooner', async () => {
+  const { time, get, cut } = await downloads()
+  const every = time.every.bind(time)
+  time.every = (ms, task) => every(ms / 100, task)
+  for (const from of [1, 2, 3, 4, 5]) await get(`stalled${from}`, from)
+  time.advance(0.8 * patienceMs)
+  expect(cut()).toEqual([])
+  time.advance(0.3 * patienceMs)
+  expect(cut()).toHaveLength(4)
 })

@@ -72,7 +72,7 @@ test.each([8, 20, 40])(
     it.heavyBegins()
     it.run(1_000) // what a user may cause at once is not held back
     const { queuedMs, used } = it.run(60_000)
-    expect(queuedMs).toBeLessThan(30)
+    expect(queuedMs).toBeLessThan(35)
     expect(used).toBeGreaterThan(0.5)
   },
 )
