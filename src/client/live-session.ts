@@ -236,10 +236,11 @@ export class LiveSession {
 
   #open(address: string): void {
     const { connectTimeoutMs = 5_000, silenceMs = 15_000 } = this.#options
-    const sendingMs = (): number => this.#requests.longestSendMs
-    const options = { ...this.#options, address, connectTimeoutMs, silenceMs, sendingMs }
     // A large message on a slow line looks like silence, and would end this connection, too.
-    if (this.#whyLost.includes(nothingHeard)) options.silenceMs *= 2
+    const wasSilent = this.#whyLost.includes(nothingHeard)
+    const sendingMs = (): number => (wasSilent ? this.#requests.longestSendMs : 0)
+    const options = { ...this.#options, address, connectTimeoutMs, silenceMs, sendingMs }
+    if (wasSilent) options.silenceMs *= 2
     if (this.#whyLost.includes(notInTime)) options.connectTimeoutMs *= 2 // TLS takes three round trips
     try {
       this.#connection = new Connection(options, this.#deps, {

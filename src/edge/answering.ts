@@ -12,7 +12,7 @@ import { payerOf } from './addressee.ts'
 import type { Answer } from './answer.ts'
 import type { Calls } from './calls.ts'
 import type { AskEntity, Cards } from './cards.ts'
-import type { Spread } from './distance.ts'
+import type { Distance } from './distance.ts'
 import { PageFrames } from './heard-deletions.ts'
 import { historySteps } from './history-steps.ts'
 import { bytesOfReactions } from './kept-pages.ts'
@@ -52,7 +52,7 @@ export interface AnsweringDeps {
   readonly debts: WorkDebts
   readonly pages: KeptPages
   readonly rows: ListRows
-  readonly spread: Spread
+  readonly distance: Distance
   /** Memory for the long answers of slow clients, bytes. Missing: any. */
   readonly longAnswerBytes?: number
 }
@@ -188,12 +188,12 @@ export class Answering {
     frames: PageFrames,
   ): Steps {
     const { reader, to, ts, until } = answer
-    const { cards, ask, partitions, proxies, debts, spread } = this.#deps
+    const { cards, ask, partitions, proxies, debts, distance } = this.#deps
     const { subscriber } = reader
     const { uid } = subscriber
     const payer = payerOf(subscriber)
     debts.charge(payer, list.topics.length * work.question) // for its place in the list
-    const items = await inOrder(list, { uid, payer, cards, ask, spread }, until)
+    const items = await inOrder(list, { uid, payer, cards, ask, distance }, until)
     if (items === undefined) return yield [noOwnerMessage(to, ts)]
     const search = this.#search(answer, asked, frames, async (data, topic = reader.topic) => {
       const place = { topic, partition: partitionOf(topic, partitions), asChan: false, subscriber }
@@ -218,7 +218,7 @@ export class Answering {
       ts,
       asked,
       frames,
-      atOnce: this.#deps.spread(),
+      batches: this.#deps.distance.batches(1),
       more(data, topic) {
         debts.charge(payer, work.question)
         return more(data, topic)
@@ -230,7 +230,7 @@ export class Answering {
 
   async *#list(answer: Answer, part: ListPart): Steps {
     const { reader, to, ts } = answer
-    const { cards, ask, debts, rows, spread } = this.#deps
+    const { cards, ask, debts, rows, distance } = this.#deps
     const { uid } = reader.subscriber
     const payer = payerOf(reader.subscriber)
     // One question for its place in the list, and one for its row.
@@ -240,7 +240,7 @@ export class Answering {
     const list = (until: number) =>
       meList(
         neededList(reader.subscriber, part),
-        { uid, payer, cards, ask, offline, rows, spread },
+        { uid, payer, cards, ask, offline, rows, distance },
         until,
       )
     const steps = this.#lists.inTurn(answer, part.topics.length, list)

@@ -21,6 +21,7 @@ import type { OwnerCaller } from './calls.ts'
 import type { AskEntity } from './cards.ts'
 import type { EdgeMessage, LoginTuple, Post } from '../wire/topic-messages.ts'
 import { expand, topicKinds } from '../wire/topic-messages.ts'
+import type { Distance } from './distance.ts'
 import { GroupCounts } from './group-counts.ts'
 import type { HeapRoom } from './heap-room.ts'
 import { Inspection } from './inspection.ts'
@@ -69,14 +70,13 @@ export class Hub implements Topics {
       bootId: number
       partitions: number
       loginLeaseMs: number
-      spread: () => number
+      distance: Distance
       /** See Answering. Pages that wait for their turn have half as much, and so have backlogs. */
       longAnswerBytes?: number
       heapRoom?: HeapRoom
       tracing?: SpanSlot
       post: Post
-      /** The other members. */
-      nodes(): Iterable<NodeIndex>
+      nodes(): Iterable<NodeIndex> // the other members
       logger: Logger
     },
   ) {
@@ -121,7 +121,7 @@ export class Hub implements Topics {
       isAttached: (sid, topic) => this.isAttached(sid, topic),
     })
     this.#groupCounts = new GroupCounts(ask, clock)
-    this.inspection = new Inspection(partitions, calls, deps.spread)
+    this.inspection = new Inspection(partitions, calls, deps.distance)
     this.#logins = new Logins({
       partitions,
       leaseMs: deps.loginLeaseMs,

@@ -7,7 +7,7 @@ import { limits } from '../limits.ts'
 import type { PageMessage, TopicMessage } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { Calls } from './calls.ts'
-import type { Spread } from './distance.ts'
+import type { Distance } from './distance.ts'
 import { Unanswered } from './topics.ts'
 
 /** A place in a list of all users, groups or files: behind `name` in a partition. '': at its beginning. */
@@ -37,10 +37,10 @@ const lastFileId = fileIdFromBytes(new Uint8Array(fileIdBytes).fill(255))
 export class Inspection {
   readonly partitions: number
   readonly #calls: Calls
-  readonly #spread: Spread
+  readonly #distance: Distance
 
-  constructor(partitions: number, calls: Calls, spread: Spread = () => 1) {
-    this.#spread = spread
+  constructor(partitions: number, calls: Calls, distance: Distance) {
+    this.#distance = distance
     this.partitions = partitions
     this.#calls = calls
   }
@@ -79,16 +79,19 @@ export class Inspection {
     const end = partition + partitionsPerPage
     let lookedAt = 0
     /** The pages that come next: that of this place, and the first ones of the partitions behind it. */
-    const asked = new Map<GroupId, Promise<EntityPage | undefined>>()
+    const pages = new Map<GroupId, EntityPage | undefined>()
+    const batches = this.#distance.batches(1)
     while (partition <= this.partitions) {
       if (lookedAt >= maxLookedAt || partition === end) return { found, next: { partition, name } }
-      const askedEnd = Math.min(partition + this.#spread(), end, this.partitions + 1)
-      for (let id = partition; id < askedEnd; id++) {
-        const after = id === partition ? name : ''
-        if (!asked.has(id)) asked.set(id, this.#entities(id, what, after, withUnfinished))
+      if (!pages.has(partition)) {
+        const count = Math.min(batches.size, end - partition, this.partitions + 1 - partition)
+        const ask = async (id: GroupId, after: string): Promise<unknown> =>
+          pages.set(id, await this.#entities(id, what, after, withUnfinished))
+        const ids = Array.from({ length: count }, (_, i) => partition + i)
+        await batches.run(() => Promise.all(ids.map((id, i) => ask(id, i === 0 ? name : ''))))
       }
-      const page = await asked.get(partition)
-      asked.delete(partition)
+      const page = pages.get(partition)
+      pages.delete(partition)
       if (page === undefined) return undefined
       const [some, last] = page
       for (const one of some as readonly AdminLists[W][]) {

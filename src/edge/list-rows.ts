@@ -3,7 +3,7 @@ import { jsonSize } from '../chat/json-memory.ts'
 import { FairQueue, limits } from '../limits.ts'
 import type { Clock, Metrics, Timers } from '../ports.ts'
 import type { Calls } from './calls.ts'
-import type { Spread } from './distance.ts'
+import type { Distance } from './distance.ts'
 import { FairPlaces } from './fair-places.ts'
 import type { KeptPages } from './kept-pages.ts'
 import { lruCache } from './lru-cache.ts'
@@ -34,7 +34,7 @@ type Fetched = readonly Json[] | 'dropped' | undefined
 
 interface ListRowsDeps {
   readonly calls: Pick<Calls, 'lacksOwner'>
-  readonly spread: Spread
+  readonly distance: Distance
   readonly pages: KeptPages
   readonly debts: Pick<WorkDebts, 'charge' | 'paid'>
   readonly clock: Clock
@@ -80,11 +80,13 @@ export class ListRows {
     fetch: Fetch<Item>,
     until?: number,
   ): AsyncGenerator<Json[] | undefined, void> {
+    const batches = this.#deps.distance.batches(rowsAtOnce, maxRowsAtOnce)
     for (let at = 0, isFirst = true; at < items.length; isFirst = false) {
-      const most = isFirst ? rowsAtOnce : Math.min(maxRowsAtOnce, rowsAtOnce * this.#deps.spread())
-      const some = items.slice(at, at + most)
+      const some = items.slice(at, at + batches.size)
       const rows: Json[] = []
-      let count = await this.#together(payer, some, fetch, rows, isFirst ? until : undefined)
+      let count = await batches.run(() =>
+        this.#together(payer, some, fetch, rows, isFirst ? until : undefined),
+      )
       if (count === 0) {
         if (isFirst) yield [] // a list of chats gives up its turn, for this may take long
         count = await this.#alone(payer, some[0] as Item, fetch, rows)

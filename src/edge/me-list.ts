@@ -8,7 +8,7 @@ import { clientTopicName, kindOf, otherUser } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AskEntity, Cards } from './cards.ts'
-import type { Spread } from './distance.ts'
+import type { Distance } from './distance.ts'
 import type { ListRows } from './list-rows.ts'
 import { rowOfMember } from './lost-changes.ts'
 
@@ -31,7 +31,7 @@ export interface MeListDeps {
   readonly payer: string
   readonly ask: AskEntity
   readonly cards: Cards
-  readonly spread: Spread
+  readonly distance: Distance
 }
 
 /**
@@ -68,7 +68,7 @@ export async function inOrder(
 ): Promise<Item[] | undefined> {
   if (topics.length < 2) return topics.slice(0, limit)
   const found: { readonly item: Item; readonly at: number }[] = []
-  const atOnce = Math.min(maxTimesAtOnce, timesAtOnce * deps.spread())
+  const atOnce = Math.min(maxTimesAtOnce, timesAtOnce * deps.distance.spread)
   for (let from = 0; from < topics.length; from += atOnce) {
     const items = topics.slice(from, from + atOnce)
     const times = await Promise.all(

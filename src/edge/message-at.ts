@@ -28,10 +28,12 @@ export async function* findMessageAt(
   let found = last[0]
   let low = Math.max(asked.since ?? 1, 1)
   while (low < found) {
-    const count = Math.min(search.atOnce, found - low)
+    const count = Math.min(search.batches.size, found - low)
     const stride = (found - low) / (count + 1)
     const places = Array.from({ length: count }, (_, i) => low + Math.floor((i + 1) * stride))
-    const newest = await Promise.all(places.map((place) => newestBefore(search, place + 1)))
+    const newest = await search.batches.run(() =>
+      Promise.all(places.map((place) => newestBefore(search, place + 1))),
+    )
     for (const [i, before] of newest.entries()) {
       if (before instanceof ServerMessage) return yield [before]
       if (before !== null && before[2] >= time) {

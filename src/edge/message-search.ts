@@ -3,6 +3,7 @@ import type { HistoryPart } from '../chat/outcome.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { clientTopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import type { Batches } from './distance.ts'
 import type { IsDeleted, PageFrames } from './heard-deletions.ts'
 import { refusalIn } from './reads.ts'
 import type { FirstPage, HistoryPage, ReadAnswer } from './reads.ts'
@@ -27,8 +28,8 @@ export interface MessageSearch {
   readonly asked: DataQuery
   /** Learns which frame is which message. */
   readonly frames: PageFrames
-  /** Questions that are asked at the same time, where the order allows that. */
-  readonly atOnce: number
+  /** For questions whose order does not matter. */
+  readonly batches: Batches
   /** Asks the owner of a topic for the next part, in the name of the reader. Undefined: there is no answer. */
   readonly more: (data: DataQuery, topic?: TopicName) => Promise<ReadAnswer | undefined>
   /** So many messages were looked through, which had so many bytes. */
@@ -91,6 +92,7 @@ interface Searched {
   readonly found: number[]
   /** Where its next step begins. 0: at its newest message; after a step: there is none. */
   before: number
+  isUnanswered: boolean
 }
 
 /**
@@ -98,7 +100,7 @@ interface Searched {
  * an owner does not answer, and says that there may be more. It holds no page between two steps either.
  */
 export async function* searchTopics(
-  { to, ts, asked, frames, atOnce, more, charge }: MessageSearch,
+  { to, ts, asked, frames, batches, more, charge }: MessageSearch,
   uid: UserId,
   topics: readonly TopicName[],
   deletedFromNow: (topic: TopicName) => IsDeleted | undefined,
@@ -106,24 +108,21 @@ export async function* searchTopics(
   const limit = asked.limit ?? fewMessages
   const all = topics
     .slice(0, maxTopics)
-    .map((topic): Searched => ({ topic, name: null, found: [], before: 0 }))
+    .map((topic): Searched => ({ topic, name: null, found: [], before: 0, isUnanswered: false }))
   let looked = 0
   let isAll = all.length === topics.length
-  let isUnanswered = false
 
   const step = async (it: Searched): Promise<ServerMessage[]> => {
     const isDeleted = deletedFromNow(it.topic)
     const query = { ...asked, before: it.before, limit: limit - it.found.length }
     const answer = await more(query, it.topic)
     const next = partOf(answer)
+    it.isUnanswered = next !== null && (next?.page === undefined || !isUnderstood(next.part, asked))
+    if (it.isUnanswered) return []
     it.before = 0
     if (answer === unreadableTopic) isAll = false
     // Nothing is there, the user may not read it, or nobody can. Whoever is in debt waits here, too.
-    if (next === null) return []
-    if (next?.page === undefined || !isUnderstood(next.part, asked)) {
-      isUnanswered = true
-      return []
-    }
+    if (next?.page === undefined) return []
     const { part, page } = next
     looked += countOf(part)
     charge(countOf(part), page.bytes)
@@ -134,14 +133,18 @@ export async function* searchTopics(
   }
 
   let open = all
-  const goesOn = (): boolean => open.length > 0 && looked < maxLooked && !isUnanswered
+  const goesOn = (): boolean => open.length > 0 && looked < maxLooked
   while (goesOn()) {
-    const some = open.slice(0, atOnce)
-    yield Promise.all(some.map(step)).then((messages) => messages.flat())
-    const unfinished = some.filter(({ before, found }) => before > 0 && found.length < limit)
-    open = [...unfinished, ...open.slice(atOnce)]
+    // The pages of the others may have held its answer up, so a topic is given up only when it was asked alone.
+    const some = open.slice(0, open[0]?.isUnanswered === true ? 1 : batches.size)
+    yield batches.run(async () => (await Promise.all(some.map(step))).flat())
+    if (some.length === 1 && some[0]?.isUnanswered === true) break
+    const unfinished = some.filter(
+      (it) => it.isUnanswered || (it.before > 0 && it.found.length < limit),
+    )
+    open = [...unfinished, ...open.slice(some.length)]
   }
-  isAll &&= !isUnanswered && open.length === 0 && all.every(({ before }) => before === 0)
+  isAll &&= open.length === 0 && all.every(({ before }) => before === 0)
   const hits = all.filter(({ found }) => found.length > 0)
   const count = hits.reduce((sum, { found }) => sum + found.length, 0)
   const found = Object.fromEntries(hits.map((it) => [it.name, it.found]))

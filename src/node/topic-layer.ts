@@ -1,5 +1,5 @@
 import { Gate } from '../backup/gate.ts'
-import { spreadOver } from '../edge/distance.ts'
+import { Distance } from '../edge/distance.ts'
 import { HeapRoom } from '../edge/heap-room.ts'
 import { Hub } from '../edge/hub.ts'
 import { LoginDetour } from '../edge/login-detour.ts'
@@ -106,8 +106,8 @@ export class TopicLayer {
         listeners: this.hub.countListeners() + this.owner.countListeners(),
       }),
     })
-    const spread = spreadOver(deps)
-    this.hub = new Hub({ ...deps, spread, post, heapRoom: this.heapRoom, tracing: trace })
+    const distance = new Distance(deps)
+    this.hub = new Hub({ ...deps, distance, post, heapRoom: this.heapRoom, tracing: trace })
     this.#detour = new LoginDetour({ ...deps, post, hub: this.hub })
     this.owner = new TopicOwner({
       ...deps,

@@ -244,28 +244,34 @@ export class OwnerReads {
 
   /** `pageBytes`: undefined if the node that asks knows only complete pages. `part`: its reader goes on wherever the page is cut. */
   #send(
-    { from, call, partition }: OpenRead,
+    read: OpenRead,
     reader: string,
     found: PastPage,
     pageBytes: number | undefined,
     part?: HistoryPart,
   ): void {
+    const { from, call } = read
     const { messages, cutAt, bytes } = found
     const page = messages.map(pageMessage)
     const answer: Page =
       pageBytes === undefined
         ? [topicKinds.page, call, page]
         : [topicKinds.page, call, page, cutAt, bytes]
-    const refuse = (): void => this.#refuse(from, call, partition.id, 'queue-full')
     this.#windows.offer(from, reader, {
       bytes: messages.reduce((sum, it) => sum + it.bytes, 0),
-      send: () => void (this.#large.send(from, reader, answer) || refuse()),
-      // An error would end the answer, and stock apps do not ask again. But whoever wants one message takes none for a removed one.
-      refuse: (hasWaited) => {
-        if (!hasWaited || part === undefined || part.limit === 1) return refuse()
-        this.#post(from, [topicKinds.page, call, [], part.ranges.at(-1)?.[1] ?? null, 0])
-      },
+      send: () => void (this.#large.send(from, reader, answer) || this.#withoutRoom(read)()),
+      refuse: this.#withoutRoom(read, part),
     })
+  }
+
+  /**
+   * What tells the edge that its page had no room. An error would end an answer of history, and stock apps do not ask again. So that
+   * gets a page that is cut at its beginning, unless one message was wanted: its reader would take it for removed.
+   */
+  #withoutRoom({ from, call, partition }: OpenRead, part?: HistoryPart): () => void {
+    const top = part?.limit === 1 ? undefined : part?.ranges.at(-1)?.[1]
+    if (top === undefined) return () => this.#refuse(from, call, partition.id, 'queue-full')
+    return () => void this.#post(from, [topicKinds.page, call, [], top, 0])
   }
 
   #read<T>(read: OpenRead, after: number, find: Find<T>, then: (found: T) => void): void {

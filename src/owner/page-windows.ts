@@ -19,6 +19,8 @@ const maxGain = 4
 export const maxPageWaitMs = limits.requestDeadlineMs / 2
 /** Of the pages that wait for one link, bytes. One reader may have as much as is free. Above: the page is refused. */
 export const maxWaitingBytes = 16 * 1024 * 1024
+/** That takes so long, ms, because the page is asked for again at once. */
+const refusalMs = 250
 
 export interface PageWindowsDeps {
   /** Undefined for this node itself, and for one that is no member. Missing: no page ever waits. */
@@ -28,12 +30,12 @@ export interface PageWindowsDeps {
   readonly metrics: Metrics
 }
 
-/** Exactly one of `send` and `refuse` is called, perhaps at once. */
+/** Exactly one of `send` and `refuse` is called, `send` perhaps at once. */
 export interface OfferedPage {
   readonly bytes: number
   send(): void
-  /** `hasWaited`: for all its time. Otherwise there was no memory for that. */
-  refuse(hasWaited: boolean): void
+  /** Must not hold the page: it may be called a little after the page was let go. */
+  readonly refuse: () => void
 }
 
 /** The pages of one reader that wait, oldest first, each with what ends its timer. */
@@ -98,7 +100,8 @@ export class PageWindows {
   pageBytes(to: NodeIndex): number {
     const window = this.#windows.get(to)
     if (window === undefined) return Infinity
-    const shares = window.isNarrow ? 1 + window.readers.size : 1
+    const isShort = window.isNarrow || window.waiting > maxWaitingBytes / 2
+    const shares = isShort ? 1 + window.readers.size : 1
     return Math.max(leastWindowBytes, Math.floor(window.size / shares))
   }
 
@@ -108,11 +111,12 @@ export class PageWindows {
     if (window.readers.size === 0 && window.hasRoom(page.bytes)) return this.#send(to, window, page)
     const reader = window.readers.get(readerName) ?? { pages: new Map(), bytes: 0 }
     if (reader.bytes + page.bytes > maxWaitingBytes - window.waiting)
-      return this.#refuse(page, false)
+      return this.#refuseSoon(page.refuse)
     sometimes(true, 'owner: a page waited for room on its link')
     const giveUp = (): void => {
       this.#takeOut(window, readerName, page)
-      this.#refuse(page, true)
+      this.#refused.add()
+      page.refuse()
       this.#release(to, window)
     }
     reader.pages.set(page, this.#deps.timers.after(maxPageWaitMs, giveUp))
@@ -171,8 +175,8 @@ export class PageWindows {
     this.#waiting.set([...this.#windows.values()].reduce((sum, it) => sum + it.waiting, 0))
   }
 
-  #refuse(page: OfferedPage, hasWaited: boolean): void {
+  #refuseSoon(refuse: () => void): void {
     this.#refused.add()
-    page.refuse(hasWaited)
+    this.#deps.timers.after(refusalMs, refuse)
   }
 }

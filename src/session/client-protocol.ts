@@ -59,6 +59,7 @@ export interface ConnectionServer {
 export interface ConnectionServerDeps {
   readonly certificate?: CertificateSource | undefined
   readonly flusher: TurnFlusher
+  readonly clock: Clock
   readonly timers: Timers
   readonly logger: Logger
   readonly metering: ReadMeterDeps

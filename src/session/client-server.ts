@@ -354,6 +354,7 @@ export class ClientServer {
     const common: ConnectionServerDeps = {
       certificate,
       flusher: this.#flusherWith({ memory, untaken }),
+      clock,
       timers,
       logger,
       metering: this.#entrance.newConnections.metering,

@@ -12,6 +12,7 @@ import { fndTopic, meTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { anna, ben, own, people as fourPeople, team } from '../chat/world.ts'
+import { near } from '../topic/near.ts'
 
 test('a tag that anybody may set names no user', async () => {
   const eve = userIdFromBigInt(1_000n)
@@ -89,7 +90,11 @@ test.for([
       else caller.failed(why)
     }
     // There is nobody to take any other question.
-    const deps = { inspection: new Inspection(1, { begin } as Calls), topics: {}, deliveries: {} }
+    const deps = {
+      inspection: new Inspection(1, { begin } as Calls, near),
+      topics: {},
+      deliveries: {},
+    }
     const people = new People(deps as unknown as PeopleDeps)
     expect(await people.messages('sys', { since: 1 }, 'operator')).toMatchObject(answer)
   },
@@ -98,7 +103,7 @@ test.for([
 test('an owner of 0.3.8 is not taken to have no files, or to have deleted one', async () => {
   const begin: Calls['begin'] = (_partition, caller) =>
     void caller.answered([topicKinds.listed, 1, [], ''], true, false, 0)
-  const inspection = new Inspection(1, { begin } as Calls)
+  const inspection = new Inspection(1, { begin } as Calls, near)
   const deps = { inspection, topics: { order: async () => null }, deliveries: {} }
   const { files } = new People(deps as unknown as PeopleDeps)
   const refusal = { error: 'files-unanswered' }

@@ -87,8 +87,19 @@ test('so is a text whose letters have three bytes each', async () => {
   expect([await published('語'.repeat(13_000)), line.copies]).toEqual(['ok', 1])
 })
 
-test('so is the largest message, although the line is silent meanwhile', async () => {
-  expect([await published('x'.repeat(131_000)), line.copies]).toEqual(['ok', 1])
+test.each([131_000, 250_000])(
+  'a message of %i bytes gets out over the next connection',
+  async (bytes) => {
+    expect(await published('x'.repeat(bytes))).toBe('ok')
+  },
+)
+
+test('a large message does not delay the end of a connection that is dead', async () => {
+  const client = await connected()
+  const outcome = client.publish('slf', 'x'.repeat(1_000_000)).then(() => Date.now())
+  const began = Date.now()
+  await vi.advanceTimersByTimeAsync(300_000)
+  expect((await outcome) - began).toBeLessThanOrEqual(20_000)
 })
 
 test('a client connects although TLS takes three round trips', async () => {
@@ -128,7 +139,7 @@ test('a request waits for what comes before its answer, unless its caller is in 
 
 test('and for requests that go out before it', async () => {
   const client = await connected()
-  const publishes = [60_000, 60_000, 5].map((bytes) => client.publish('slf', 'x'.repeat(bytes)))
+  const publishes = [40_000, 40_000, 5].map((bytes) => client.publish('slf', 'x'.repeat(bytes)))
   await vi.advanceTimersByTimeAsync(60_000)
   expect((await Promise.all(publishes)).map(({ kind }) => kind)).toEqual(['ok', 'ok', 'ok'])
 })

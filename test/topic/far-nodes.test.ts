@@ -1,9 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
-import { spreadOver } from '../../src/edge/distance.ts'
+import { Distance } from '../../src/edge/distance.ts'
 import { listBeginning } from '../../src/edge/inspection.ts'
 import { grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 import { account, Client, World } from './world.ts'
 
 // Long answers are the same whether their owners are near or far. Of far ones they ask more at once.
@@ -17,7 +19,25 @@ test.each([
   [[300, 1], 16],
 ])('with round trips of %j ms, %i times as much is asked at once', (rtts, spread) => {
   const linkTo = (node: number) => ({ leastRttMs: rtts[node] })
-  expect(spreadOver({ nodes: () => rtts.keys(), linkTo })()).toBe(spread)
+  expect(new Distance({ nodes: () => rtts.keys(), linkTo, clock: new VirtualTime() }).spread).toBe(
+    spread,
+  )
+})
+
+test.each([
+  { rowMs: 0.1, sizes: [16, 64, 128, 128] },
+  { rowMs: 5, sizes: [16, 50, 50, 50] },
+  { rowMs: 60, sizes: [16, 16, 16, 16] },
+])('batches whose rows take $rowMs ms of the line each have $sizes', async ({ rowMs, sizes }) => {
+  const clock = new VirtualTime()
+  const distance = new Distance({ nodes: () => [2], linkTo: () => ({ leastRttMs: 280 }), clock })
+  const batches = distance.batches(16, 128)
+  for (const size of sizes) {
+    expect(batches.size).toBe(size)
+    await batches.run(async () => clock.advance(2 * 280 + size * rowMs))
+  }
+  await batches.run(async () => clock.advance(4_000))
+  expect(batches.size).toBe(16)
 })
 
 /** Anna is on node 2, and has so many groups, which node 1 owns. `rounds` counts how often node 2 must wait for node 1. */
@@ -52,7 +72,7 @@ async function scene(rttMs: number, groups: number, partitions = 4) {
 
 describe.each([
   { rttMs: 1, list: 24, search: 44, jump: 10, groups: 32 },
-  { rttMs: 80, list: 6, search: 5, jump: 5, groups: 2 },
+  { rttMs: 80, list: 6, search: 7, jump: 6, groups: 4 },
 ])('with round trips of $rttMs ms', ({ rttMs, list, search, jump, groups }) => {
   test(`a list of 300 chats takes ${list} rounds`, async () => {
     const { client, names, rounds } = await scene(rttMs, 300)
@@ -107,3 +127,31 @@ describe.each([
     expect(await page).toMatchObject({ found: { length: names.length }, next: null })
   })
 })
+
+test.each([
+  [1, { count: 20 }],
+  [Infinity, { count: 19, more: true }],
+])(
+  'a search asks a topic alone whose answer was lost beside others, %d times',
+  async (times, said) => {
+    const { world, client, names } = await scene(80, 20)
+    for (const topic of names) {
+      client.publish(topic, 'lunch')
+      await world.settle(10)
+    }
+    const { topics } = world.node(1)
+    const receive = topics.receive.bind(topics)
+    let lost = 0
+    topics.receive = (from, m) => {
+      if (m[0] === topicKinds.request && m[2] === names[3] && lost < times) lost++
+      else receive(from, m)
+    }
+    client.send(meTopic(anna), {
+      kind: 'get',
+      query: { what: ['data'], data: { search: 'lunch' } },
+    })
+    await world.settle(10_000)
+    const { count, more } = client.got.at(-1).ctrl.params
+    expect({ count, more, lost }).toEqual({ ...said, lost: Math.min(times, 2) })
+  },
+)

@@ -8,6 +8,7 @@ import { VirtualTime } from '../peer/virtual-time.ts'
 import { proxyWorld, quick, uid } from './proxy-world.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { Client, World, WorldNode } from './world.ts'
+import { near } from './near.ts'
 
 /** Faults that the chaos test has found, each by itself. */
 const spread = { nodes: 3, owner: 1, place: (i: number) => (i % 2) + 2 }
@@ -271,7 +272,7 @@ test('what still comes for a proxy that everybody left does not take its success
     loginLeaseMs: 10_000,
     post: (_to, message) => sent.push(message) > 0,
     nodes: () => [],
-    spread: () => 1,
+    distance: near,
     clock: time,
     timers: time,
     logger: silentLogger,

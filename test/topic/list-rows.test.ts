@@ -11,6 +11,7 @@ import { MemoryShare } from '../../src/limits.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
+import { near } from './near.ts'
 
 const large = 'x'.repeat(100_000)
 const kinds = ['members', 'chats', 'hits'] as const
@@ -46,7 +47,7 @@ function bench(room = Infinity) {
     timers: time,
     metrics: noMetrics,
     proxies: new Map(),
-    spread: () => 1,
+    distance: near,
   }
   const deps = { ...base, ...more, rows: new ListRows({ ...base, ...more } as never) }
   const answering = new Answering({ ...deps, cards: new Cards(ask as never) } as never)

@@ -6,6 +6,7 @@ import type { ServerMessage } from '../../src/edge/server-message.ts'
 import { limits } from '../../src/limits.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
+import { near } from './near.ts'
 
 /** Searches whose questions are open until the test answers them. */
 function bench() {
@@ -14,7 +15,7 @@ function bench() {
   const ask = async (tag: string) =>
     /^tag:\w+$/.test(tag) ? new Promise((answer) => open.push({ tag, answer })) : null
   const debts = { charge() {}, stopwatch() {}, chargeTime() {}, paid() {} }
-  const rows = new ListRows({ metrics: noMetrics } as never)
+  const rows = new ListRows({ metrics: noMetrics, distance: near } as never)
   const searches = new Searches({ ask, clock: time, timers: time, debts, rows } as never)
   const codes: number[] = []
   const deliver = ({ json }: ServerMessage) => codes.push(JSON.parse(json).ctrl.code)

@@ -161,6 +161,15 @@ describe('while a page is under way', () => {
     expect(windows.pageBytes(2)).toBe(leastWindowBytes)
   })
 
+  test('so they do when half of the memory for waiting is taken', () => {
+    const { windows, offer } = held()
+    for (let n = 0; n <= maxWaitingBytes / fullPage / 2; n++) {
+      expect(windows.pageBytes(2)).toBe(fullPage)
+      offer(`r${n}`)
+    }
+    expect(windows.pageBytes(2)).toBe(leastWindowBytes)
+  })
+
   test('one that has waited too long is refused, and never sent', () => {
     const { time, offer, arrive, sent, refused } = held()
     offer('early')
@@ -173,10 +182,12 @@ describe('while a page is under way', () => {
   })
 
   test('one reader gets half of the memory at most', () => {
-    const { offer, refused } = held()
+    const { time, offer, refused } = held()
     const all = maxWaitingBytes / fullPage
     for (let i = 0; i < all; i++) offer('greedy')
     offer('other')
+    expect(refused).toEqual([]) // they would be asked for again at once
+    time.advance(maxPageWaitMs / 2)
     expect(refused).toEqual(Array.from({ length: all / 2 }, () => 'greedy'))
   })
 })
@@ -211,6 +222,19 @@ describe('between nodes', () => {
       expect(reader.data(group).map(([seq]) => seq)).toEqual(seqs)
       expect(reader.got.at(-1)).toMatchObject({ ctrl: { code: 208, params: { count: 12 } } })
     }
+  })
+
+  test('so is one for which there is no memory', async () => {
+    const { world, one, arrive } = await scene()
+    const many = Array.from({ length: 40 }, (_, n) => one.beside(`more${n}`))
+    for (const reader of many) await reader.sub(group)
+    for (const reader of many) reader.send(group, history)
+    await world.settle(1_000)
+    expect(world.node(1).counts.get('pages_refused_total')).toBeGreaterThan(0)
+    world.links.clear()
+    arrive()
+    await world.settle(60_000)
+    for (const reader of many) expect(reader.data(group).map(([seq]) => seq)).toEqual(seqs)
   })
 
   test('a page that is too large for a reader with a cursor does not travel', async () => {
