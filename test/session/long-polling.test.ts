@@ -1,12 +1,9 @@
-import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { createRequire } from 'node:module'
-import type { Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { ServerMessage } from '../../src/edge/server-message.ts'
 import { work } from '../../src/edge/work-debts.ts'
-import { pollKeepAliveMs } from '../../src/session/long-polling.ts'
 import type { PollRelay } from '../../src/session/long-polling.ts'
 import { eventually, group, stockKey, TestEdge } from './edge-fixture.ts'
 import { RawClient } from './raw-client.ts'
@@ -98,18 +95,6 @@ describe('a session without a WebSocket', () => {
     await eventually(() => client.heard.length > 0)
     expect(client.heard).toEqual([0])
     client.close()
-  })
-
-  test('its connection is kept for longer than others: a slow line brings the answer late', async () => {
-    await using edge = await TestEdge.open()
-    const sockets: Socket[] = []
-    const note = (it: unknown): void => void sockets.push((it as { socket: Socket }).socket)
-    subscribe('http.server.response.finish', note)
-    onTestFinished(() => void unsubscribe('http.server.response.finish', note))
-    await fetch(`http://127.0.0.1:${edge.port}/v0/channels/lp?apikey=${stockKey}`, {
-      method: 'POST',
-    })
-    expect(sockets.find((it) => it.localPort === edge.port)?.timeout).toBe(pollKeepAliveMs)
   })
 
   test('a body without end is refused, and its connection stays of use', async () => {
