@@ -164,7 +164,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.node }} lacks {{ $value }} copies of files that it should have'
-          cure: It fetches them from other nodes by itself. If this stays, no node has them; the log names them.
+          cure: It fetches them from other nodes by itself, and a new node may need hours for that. If the number does not fall, no node has them; the log names them.
       - alert: FlotillaFilesDamaged
         expr: increase(flotilla_files_damaged_total[1d]) > 0
         labels: { severity: warning }

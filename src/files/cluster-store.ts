@@ -2,42 +2,34 @@ import type { EntityRequest, EntityResponse, FileFacts } from '../chat/ask.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { someAtOnce } from '../limits.ts'
 import { majority } from '../majority.ts'
-import type { Clock, Counter, Gauge, Logger, Metrics } from '../ports.ts'
+import type { Clock, Counter, Gauge, Metrics } from '../ports.ts'
+import { type AtOnce, BytesUnderWay } from './at-once.ts'
 import { ClusterReads } from './cluster-reads.ts'
-import type { Copies } from './copies.ts'
 import { CopyDamaged } from './copy-format.ts'
 import type { CopyLinks } from './copy-links.ts'
 import type { EarlyCopies } from './early-copies.ts'
 import type { FileStore, Upload } from './file-store.ts'
 import { type FetchOrderDeps, fetchOrder } from './fetch-order.ts'
 import { readIntact } from './intact.ts'
+import { MissingCopies, type MissingCopiesDeps } from './missing-copies.ts'
 
+/** Copies that a round fetches, or reads before it gives up its own. Each waits for five round trips, however small it is. */
+export const copiesAtOnce: AtOnce = { count: 8, bytes: 2 * 1024 * 1024 }
 const maxRepairPauseMs = 3_600_000
 const cure =
   'Check the disk. The node replaces the copy if others have the good bytes. If flotilla_files_missing stays above 0, see docs/operating/files.md'
 
-export interface ClusterStoreDeps extends FetchOrderDeps {
-  readonly self: NodeIndex
-  readonly copies: Copies
+export interface ClusterStoreDeps extends FetchOrderDeps, MissingCopiesDeps {
   readonly links: CopyLinks
   readonly space: { readonly isFull: boolean }
-  /** The nodes that should have copies of a partition's files, by the current table. None: this node knows no table yet. */
-  keepersOf(partition: GroupId): readonly NodeIndex[]
   partitionOf(file: FileId): GroupId
   /** True if a member that may have copies cannot be reached. */
   isAnyAway(): boolean
   ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined>
   readonly clock: Clock
-  readonly logger: Logger
   readonly metrics: Metrics
-}
-
-/** The copies of a partition that this node should have and lacks. */
-interface Missing {
-  readonly count: number
-  /** Those of them that no member has. Nobody waits for these. */
-  readonly lost: ReadonlySet<FileId>
 }
 
 /** When it was found, and from when on a good copy may be looked for, monotonic ms. */
@@ -58,7 +50,8 @@ export class ClusterStore implements FileStore {
   readonly #fetched: Counter
   readonly #damaged: Counter
   readonly #lacking: Gauge
-  readonly #missing = new Map<GroupId, Missing>()
+  readonly #missing: MissingCopies
+  readonly #underWay = new BytesUnderWay(copiesAtOnce.bytes)
   /** Copies that are known to be damaged. Until a good one has come they count as missing, but are better than none. */
   readonly #toReplace = new Map<FileId, Damage>()
   /** Copies that would be given up, if a keeper had an intact one. */
@@ -67,6 +60,7 @@ export class ClusterStore implements FileStore {
   constructor(deps: ClusterStoreDeps) {
     const { metrics } = deps
     this.#deps = deps
+    this.#missing = new MissingCopies(deps)
     this.#reads = new ClusterReads({
       ...deps,
       others: (file) => this.#others(file),
@@ -91,11 +85,11 @@ export class ClusterStore implements FileStore {
 
   /** Partitions in which `tend` could not fetch a copy that another node may have. */
   get lacking(): readonly GroupId[] {
-    return this.#stillMissing().flatMap(([id, it]) => (it.count > it.lost.size ? [id] : []))
+    return this.#missing.unfetched.flatMap(([id, it]) => (it.count > it.lost.size ? [id] : []))
   }
 
   get problem(): string {
-    const lost = this.#stillMissing().flatMap(([, it]) => [...it.lost])
+    const lost = this.#missing.unfetched.flatMap(([, it]) => [...it.lost])
     const damaged = [...this.#toReplace].flatMap(([file, it]) => (it.isBeyondRepair ? [file] : []))
     const named = (which: string, files: readonly FileId[]): string[] =>
       files.length === 0 ? [] : [`${which}: ${files.length}, first ${files[0]}`]
@@ -175,14 +169,7 @@ export class ClusterStore implements FileStore {
       const isGone = this.#deps.partitionOf(file) === partition && !here.has(file)
       if (isGone) this.#toReplace.delete(file)
     }
-    const missing = { count: 0, lost: new Set<FileId>() }
-    for (const [file, facts] of known) {
-      if (!isKeeper) continue
-      if (this.#toReplace.has(file)) await this.#repair(file)
-      if (here.has(file) || (await this.#fetch(file, facts))) continue
-      missing.count++
-      if (await this.#isLost(file, partition)) missing.lost.add(file)
-    }
+    await this.#fetchAll(partition, isKeeper ? known : new Map(), here)
     const failures: unknown[] = []
     const removeIfNeedless = async (file: FileId): Promise<void> => {
       if (await this.#isNeeded(file, isKeeper)) return
@@ -190,30 +177,49 @@ export class ClusterStore implements FileStore {
       this.#toReplace.delete(file)
       this.#lastResorts.delete(file)
     }
-    for (const file of here) {
-      if (!isKeeper) await this.#deps.links.whileLeaving(file, () => removeIfNeedless(file))
-      else if (!known.has(file)) await removeIfNeedless(file)
-    }
-    if (missing.count === 0) this.#missing.delete(partition)
-    else this.#missing.set(partition, missing)
+    const spare = [...here].filter((file) => !isKeeper || !known.has(file))
+    await someAtOnce(copiesAtOnce.count, spare, (file) =>
+      isKeeper
+        ? removeIfNeedless(file)
+        : this.#deps.links.whileLeaving(file, () => removeIfNeedless(file)),
+    )
     this.#countLacking()
     if (failures.length > 0) throw failures[0] // only now: the others must not stay because of it
   }
 
-  /** A partition that has moved away may never be tended here again. */
-  #stillMissing(): [GroupId, Missing][] {
-    return [...this.#missing].filter(([id]) => this.#deps.keepersOf(id).includes(this.#deps.self))
+  /** Fetches the copies that are not `here`, and replaces the damaged ones. */
+  async #fetchAll(
+    partition: GroupId,
+    known: ReadonlyMap<FileId, FileFacts>,
+    here: ReadonlySet<FileId>,
+  ): Promise<void> {
+    const wanted = [...known].filter(([file]) => !here.has(file) || this.#toReplace.has(file))
+    const left = {
+      count: wanted.filter(([file]) => !here.has(file)).length,
+      lost: new Set<FileId>(),
+    }
+    this.#missing.note(partition, left.count)
+    if (left.count > 0) await this.#missing.countAhead()
+    this.#countLacking()
+    await someAtOnce(copiesAtOnce.count, wanted, async ([file, facts]) => {
+      if (this.#toReplace.has(file)) await this.#underWay.run(facts.size, () => this.#repair(file))
+      if (here.has(file)) return
+      if (await this.#underWay.run(facts.size, () => this.#fetch(file, facts))) {
+        this.#missing.note(partition, --left.count)
+        this.#countLacking()
+      } else if (await this.#isLost(file, partition)) left.lost.add(file)
+    })
+    this.#missing.visited(partition, left)
   }
 
   #countLacking(): void {
-    const missing = this.#stillMissing()
-    this.#lacking.set(missing.reduce((sum, [, { count }]) => sum + count, this.#toReplace.size))
+    this.#lacking.set(this.#missing.count + this.#toReplace.size)
   }
 
   /** True if every member has said that it has no copy. Then it stays so until one says that it has. */
   async #isLost(file: FileId, partition: GroupId): Promise<boolean> {
     const { copies, links, logger, space } = this.#deps
-    const wasLost = this.#missing.get(partition)?.lost.has(file) === true
+    const wasLost = this.#missing.wasLost(partition, file)
     if (space.isFull) return wasLost // it has not tried to fetch it
     const isAnyAway = this.#deps.isAnyAway()
     if (!wasLost) {
@@ -311,13 +317,17 @@ export class ClusterStore implements FileStore {
   async #isNeeded(file: FileId, isKeeper: boolean): Promise<boolean> {
     const found = await this.#deps.ask(file, { kind: 'file-find' })
     if (found === null) return false
+    if (isKeeper || !isFound(found)) return true
+    return !(await this.#underWay.run(found.file.size, () => this.#isAtKeepers(file, found.file)))
+  }
+
+  async #isAtKeepers(file: FileId, facts: FileFacts): Promise<boolean> {
     const keepers = this.keepersOf(file)
-    if (isKeeper || !isFound(found) || keepers.length === 0) return true
     // This node may be a keeper again by now. Then it asks itself, and `whileLeaving` does not say yes.
     for (const node of keepers) {
-      if ((await this.#deps.links.has(node, file)) !== true) return true
+      if ((await this.#deps.links.has(node, file)) !== true) return false
     }
-    return !(await this.#isIntactAtAny(keepers, file, found.file))
+    return keepers.length > 0 && this.#isIntactAtAny(keepers, file, facts)
   }
 
   /** Reads the file from one keeper after the other. That makes each notice its damage, and fetch the copy of this node. */

@@ -97,15 +97,16 @@ export class Files implements ClientFiles {
     this.#links = new CopyLinks({ ...deps, onDamaged })
     this.#scrub = new CopyScrub({ ...deps, manifests, onDamaged })
     const place = { partitionOf: (file: FileId) => partitionOf(file, deps.partitions) }
+    this.#checks = new FileChecks(deps)
+    const dueChecks = () => this.#checks.open.filter((it) => this.#checks.due(it) !== null)
     this.#store =
       deps.s3 === null
-        ? new ClusterStore({ ...deps, ...place, links: this.#links })
+        ? new ClusterStore({ ...deps, ...place, links: this.#links, dueChecks, manifests })
         : new S3Store({ ...deps, ...place, settings: deps.s3 })
     this.commits = new FileCommits({ ...deps, store: this.#store })
     this.stored = new StoredFiles(copies, this.#store, this.commits, deps.space)
     this.uploads = new Uploads({ ...deps, store: this.#store, commits: this.commits })
     this.downloads = new Downloads({ ...deps, store: this.#store })
-    this.#checks = new FileChecks(deps)
     this.#rounds = new FileRounds({
       ...deps,
       checks: this.#checks,

@@ -48,6 +48,6 @@ export const defaultPeerSettings: PeerSettings = {
   maxUnproven: 64,
   maxConnections: 8_192,
   maxLoopback: 65_536,
-  maxBulkPerPeer: 32,
+  maxBulkPerPeer: 40,
   maxBulkAheadBytes: 1024 * 1024,
 }

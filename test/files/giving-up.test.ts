@@ -53,6 +53,8 @@ async function uploaded(
       partitionOf: () => partition,
       reachable: () => [3 - self],
       rttMs: () => 0,
+      dueChecks: () => [],
+      async *manifests() {},
       isAnyAway: () => false,
       ask: (entity, ask) => world.ask(entity, ask),
     }).tend(partition, new Map())
