@@ -1,4 +1,5 @@
 import type { FileFacts } from '../chat/ask.ts'
+import { type AtOnce, smallOnesAtOnce } from '../files/at-once.ts'
 import { readIntact } from '../files/intact.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { FileId } from '../ids/file-id.ts'
@@ -59,6 +60,8 @@ interface FoundFile extends FileInRow {
 
 /** Partitions that a backup reads, or a restore writes, at the same time. */
 export const partitionsAtOnce = 4
+/** The same for files. So many bytes pass the slowest line, of 30 kB/s, before the shortest deadline, that of a bucket. */
+export const filesAtOnce: AtOnce = { count: 8, bytes: 512 * 1024 }
 /** Tries to read a file. Above: it comes from an older backup, or this one lacks it. */
 const maxFileTries = 3
 
@@ -170,12 +173,13 @@ async function storeFiles(
       if (older.areFilesChecked === true || (await hasItsHash(file, to))) take(file)
     }
   }
+  const sizeOf = ({ facts }: FoundFile): number => facts.size
   if (before !== null) await to.ifUsable(before.id, takeFrom)
   for (let tries = 0; tries < maxFileTries; tries++) {
-    for (const { id, facts } of missing.values()) {
+    await smallOnesAtOnce(filesAtOnce, [...missing.values()], sizeOf, async ({ id, facts }) => {
       take(await copyFile(source, id, facts, put))
       to.onStep()
-    }
+    })
     if (missing.size === 0 || source.goneAfterPause === undefined) break
     for (const id of await source.goneAfterPause([...missing.keys()])) missing.delete(id)
   }

@@ -1,11 +1,12 @@
 import { leapAfter, leapRows } from '../chat/leap.ts'
+import { smallOnesAtOnce } from '../files/at-once.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { someAtOnce } from '../limits.ts'
 import { effectBytes, encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import { isEntityRow, restoringKey } from '../partition/rows.ts'
 import type { PreparedRestore } from './backups.ts'
-import { partitionsAtOnce } from './create.ts'
+import { filesAtOnce, partitionsAtOnce } from './create.ts'
 import type { BackupProgress } from './create.ts'
 import { partsIn } from './file-content.ts'
 import type { Counts, BackupManifest, StoredFile } from './manifest.ts'
@@ -95,11 +96,13 @@ export async function restoreBackup(
   const names = new RowWriter(to, (row) => placed.get(row) ?? null)
   await names.write([...placed.keys()])
   await names.flush()
-  for (const [i, file] of files.entries()) {
+  let sent = 0
+  const send = async (file: StoredFile): Promise<void> => {
     await to.file(file, partsIn(file, from))
     counts.bytes += file.size
-    listener.progress(counts, i + 1, files.length)
+    listener.progress(counts, ++sent, files.length)
   }
+  await smallOnesAtOnce(filesAtOnce, files, ({ size }) => size, send)
   await someAtOnce(partitionsAtOnce, [...places.mail(mends?.mail)], ([partition, rows]) =>
     writeRows(to, partition, rows),
   )

@@ -5,18 +5,23 @@ import { loginNameOf, loginOf } from '../chat/name.ts'
 import { shownFiles } from '../chat/shown-files.ts'
 import { tables } from '../chat/tables.ts'
 import { UserRecord } from '../chat/user-record.ts'
+import { answersInOrder, smallOnesAtOnce } from '../files/at-once.ts'
+import { Places } from '../files/places.ts'
 import type { FileId } from '../ids/file-id.ts'
 import { partitionOf, uniqueNameKey } from '../ids/routing-key.ts'
 import { kindOf, meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { parseUserId, userIdBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { someAtOnce } from '../limits.ts'
 import { encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import { entityKey, entityOf, isEntityRow } from '../partition/rows.ts'
 import type { BackupProgress } from './create.ts'
 import { authorsIn, withoutUsers } from './erase.ts'
 import { hasItsHash, partsIn } from './file-content.ts'
+import { gatheredTopics, topicsAtOnce } from './gathered-topics.ts'
+import type { RowOfTopic, GatheredTopic } from './gathered-topics.ts'
 import type { BackupManifest, Counts, StoredFile } from './manifest.ts'
 import { deletedUserOf, makeFit } from './needed-accounts.ts'
 import type { AccountStates } from './needed-accounts.ts'
@@ -25,7 +30,6 @@ import type { Choice, TopicTaker } from './open-topic.ts'
 import { damageIn } from './repository.ts'
 import type { Repository } from './repository.ts'
 import { nameOf, rowsIn, topicRowOf } from './row-facts.ts'
-import type { TopicRow } from './row-facts.ts'
 import { BackupUnusable } from './seal.ts'
 
 /** An account comes back with only the topics that had not heard of its deletion. Besides those, these are the topics that the user has been in since. */
@@ -78,6 +82,9 @@ export interface SingleRestored {
   readonly files: number
 }
 
+/** Questions about topics and users, and other requests of a few bytes, that are under way at the same time. */
+const askedAtOnce = 8
+
 /** The body of a request that brings no rows. An empty one cannot be decoded. */
 export const noRows = encodeEffects([])
 
@@ -93,6 +100,8 @@ export class SingleRestore {
   readonly #erased = new Map<string, boolean>()
   readonly #wrongFiles = new Set<FileId>()
   readonly #damagedFiles = new Set<string>()
+  /** Two topics may name the same file, and a node takes it only once at a time. */
+  readonly #fileTurns = new Places(1)
   #files = 0
 
   constructor(
@@ -155,17 +164,17 @@ export class SingleRestore {
     const kept: TopicName[] = []
     const gone: TopicName[] = []
     const anew: TopicName[] = []
-    for (const topic of listed.filter((it) => !hasLeft.has(it))) {
-      const madeAt = await this.#to.madeAt(topic)
+    for (const [topic, madeAt] of await this.#madeAt(listed.filter((it) => !hasLeft.has(it)))) {
       if (madeAt !== null && madeAt > this.#manifest.at) anew.push(topic)
       else if (!isIn.has(topic)) (madeAt === null ? gone : kept).push(topic)
     }
     // A chat that only the other one had kept has gone with the account, too.
-    const ofOthers: TopicName[] = []
-    for (const [topic, { left }] of list) {
-      if (left === 0 || kindOf(topic) !== 'p2p' || hasLeft.has(topic)) continue
-      if ((await this.#to.madeAt(topic)) === null) ofOthers.push(topic)
-    }
+    const leftChats = [...list]
+      .filter(([topic, { left }]) => left !== 0 && kindOf(topic) === 'p2p' && !hasLeft.has(topic))
+      .map(([topic]) => topic)
+    const ofOthers = (await this.#madeAt(leftChats)).flatMap(([it, at]) =>
+      at === null ? [it] : [],
+    )
     const withDeleted: TopicName[] = []
     const tooLarge: TopicName[] = []
     const topics = await this.#topics([...gone, ...ofOthers], {
@@ -187,44 +196,54 @@ export class SingleRestore {
     const missing = gone.filter((it) => !there.has(it))
     const left = listed.filter((it) => hasLeft.has(it))
     const isSuspended = (await this.#to.stateOf(user)) === 'susp'
-    const away = { missing, anew, left, withDeleted, tooLarge }
+    const inOrder = (some: TopicName[]) => [...list.keys()].filter((it) => some.includes(it))
+    const away = {
+      missing,
+      anew: inOrder(anew),
+      left,
+      withDeleted: inOrder(withDeleted),
+      tooLarge: inOrder(tooLarge),
+    }
     return this.#result({ topics, ...groups, ...away, isSuspended })
+  }
+
+  #madeAt(topics: readonly TopicName[]): Promise<(readonly [TopicName, number | null])[]> {
+    return answersInOrder(askedAtOnce, topics, (topic) => this.#to.madeAt(topic))
   }
 
   /** Returns those that the backup has, and that are wanted. */
   async #topics(names: readonly TopicName[], choice: Choice): Promise<TopicName[]> {
-    const done: TopicName[] = []
-    let open: OpenTopic | null = null
-    const close = async (): Promise<void> => {
-      if (open !== null && (await open.end())) done.push(open.name)
-      open = null
-    }
-    for await (const [found, row] of this.#withoutErased(names)) {
-      const name = nameOf(found)
-      if (open !== null && (open as OpenTopic).name !== name) await close()
-      open ??= new OpenTopic(name, {
+    const found: TopicName[] = []
+    const done = new Set<TopicName>()
+    const bring = async ({ name, rows }: GatheredTopic): Promise<void> => {
+      const open = new OpenTopic(name, {
         to: this.#to,
         ...choice,
         files: (files) => this.#fetchFiles(files),
         sent: (messages) => {
           this.#counts.messages += messages
-          this.#listener.progress(this.#counts, done.length, names.length)
+          this.#listener.progress(this.#counts, done.size, names.length)
         },
       })
-      await (open as OpenTopic).take(found, row)
+      for await (const row of rows) await open.take(...row)
+      if (await open.end()) done.add(name)
     }
-    await close()
-    return done
+    for await (const batch of gatheredTopics(this.#withoutErased(names))) {
+      found.push(...batch.map(({ name }) => name))
+      await smallOnesAtOnce(topicsAtOnce, batch, ({ bytes }) => bytes, bring)
+    }
+    return found.filter((name) => done.has(name))
   }
 
   /** The rows of these topics, without what users wrote who were erased since. */
-  async *#withoutErased(names: readonly TopicName[]): AsyncGenerator<readonly [TopicRow, Effect]> {
+  async *#withoutErased(names: readonly TopicName[]): AsyncGenerator<RowOfTopic, void> {
+    const authors = new Set<string>()
+    for await (const [found] of this.#rowsOf(names))
+      for (const author of authorsIn(found)) authors.add(author)
     const users = new Set<UserId>()
-    for await (const [found] of this.#rowsOf(names)) {
-      for (const author of authorsIn(found)) {
-        if (await this.#isErased(author)) users.add(author as UserId)
-      }
-    }
+    await someAtOnce(askedAtOnce, [...authors], async (author) => {
+      if (await this.#isErased(author)) users.add(author as UserId)
+    })
     if (users.size === 0) return yield* this.#rowsOf(names)
     for await (const row of withoutUsers(() => this.#rowsOf(names), users)) {
       const found = topicRowOf(row)
@@ -254,8 +273,10 @@ export class SingleRestore {
       const isOwn = found.table === tables.member && key.equals(found.key.subarray(0, key.length))
       if (isOwn) members.get(nameOf(found))?.push(row)
     }
-    for (const [topic, rows] of members) {
-      const back = await this.#to.member(topic, user, encodeEffects(rows))
+    const answers = await answersInOrder(askedAtOnce, [...members], ([topic, rows]) =>
+      this.#to.member(topic, user, encodeEffects(rows)),
+    )
+    for (const [[topic], back] of answers) {
       if (back === 'kept-out') keptOut.push(topic)
       else if (back !== false) joined.push(topic)
       if (back === 'restricted') restricted.push(topic)
@@ -268,7 +289,7 @@ export class SingleRestore {
       const file = this.#stored.get(id)
       if (file === undefined || (await this.#isErased(file.uid ?? ''))) continue
       try {
-        await this.#fetchFile(file)
+        await this.#fileTurns.run(() => this.#fetchFile(file))
       } catch (error) {
         this.#damagedFiles.add(`${id}: ${await damageIn(this.#manifest, this.#from, error)}`)
       }
@@ -294,7 +315,7 @@ export class SingleRestore {
   }
 
   /** The rows of these topics or users, one after the other. Each partition is read once. */
-  async *#rowsOf(names: readonly TopicName[]): AsyncGenerator<readonly [TopicRow, Effect]> {
+  async *#rowsOf(names: readonly TopicName[]): AsyncGenerator<RowOfTopic, void> {
     const { length } = this.#manifest.partitions
     const wanted = new Set(names)
     for (const partition of new Set(names.map((name) => partitionOf(name, length)))) {
@@ -313,12 +334,9 @@ export class SingleRestore {
 
   /** An erasure that has passed a topic before it was back has not seen its messages. */
   async #erasedMeanwhile(): Promise<UserId[]> {
-    const users: UserId[] = []
-    for (const [who, wasErased] of this.#erased) {
-      const user = wasErased ? null : parseUserId(who)
-      if (user !== null && (await this.#to.stateOf(user)) === 'erased') users.push(user)
-    }
-    return users
+    const users = [...this.#erased].flatMap(([who, was]) => (was ? [] : (parseUserId(who) ?? [])))
+    const states = await answersInOrder(askedAtOnce, users, (user) => this.#to.stateOf(user))
+    return states.flatMap(([user, state]) => (state === 'erased' ? [user] : []))
   }
 
   async #result(of: Partial<SingleRestored>): Promise<SingleRestored> {
