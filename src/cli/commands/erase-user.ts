@@ -6,6 +6,7 @@ import type { NodeStatus } from '../../admin/facts.ts'
 import type { AccountFacts } from '../../chat/admin-views.ts'
 import type { FileId } from '../../ids/file-id.ts'
 import { isChatOf, kindOf, sysTopic } from '../../ids/topic-name.ts'
+import { someAtOnce } from '../../limits.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
@@ -14,7 +15,13 @@ import { printJson, ProgressLine, say } from '../output.ts'
 import { unreadableFilesText, uploadedBy } from './file.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 import { removeWritten } from './remove-written.ts'
-import { allGroups, topicIfAny, TopicsUnreadable, visitWrittenIn } from './written-in.ts'
+import {
+  smallRequestsAtOnce,
+  pagesOfGroups,
+  topicIfAny,
+  TopicsUnreadable,
+  visitWrittenIn,
+} from './written-in.ts'
 import type { ReadingPlace } from './written-in.ts'
 
 type EraseArguments = Whereabouts & {
@@ -183,11 +190,12 @@ async function tellTopics(
 ): Promise<Record<'unreadable' | 'unfinished', string[]>> {
   const unreadable: string[] = []
   const unfinished: string[] = []
+  const failed = new Set<string>()
   const tell = async (topic: string, query = {}): Promise<void> => {
     const below = await askPeople(where, (it) =>
       it.people('DELETE', ['topics', topic, 'traces', uid], { query }).catch((error: unknown) => {
         const code = error instanceof AdminRefused ? error.code : undefined
-        if (code === 'internal') unreadable.push(topic)
+        if (code === 'internal') failed.add(topic)
         else if (code !== 'no-such-topic') throw error
       }),
     )
@@ -195,20 +203,29 @@ async function tellTopics(
     line.progress(`emptying ${topic}`)
     await tell(topic, { below: '0' })
   }
+  const tellAll = async (some: readonly string[]): Promise<void> => {
+    await someAtOnce(smallRequestsAtOnce, some, (topic) => tell(topic))
+    unreadable.push(...some.filter((topic) => failed.has(topic)))
+  }
   const listed = new Set([...topics, ...leftTopics, sysTopic])
-  for (const topic of listed) await tell(topic)
+  await tellAll([...listed])
   let groups = 0
-  // An account that has come back does not list the chat that was under way when its restore broke off.
-  for await (const { topic, open, isUnfinished } of allGroups(where, isListWhole ?? 'chats too')) {
-    if (kindOf(topic) !== 'grp') {
-      if (isChatOf(topic, uid)) await tell(topic)
-      continue
+  // An account that has come back does not list the chats that were under way when its restore broke off.
+  for await (const page of pagesOfGroups(where, isListWhole ?? 'chats too')) {
+    const due: string[] = []
+    const before = groups
+    for (const { topic, open, isUnfinished } of page) {
+      if (kindOf(topic) !== 'grp') {
+        if (isChatOf(topic, uid)) due.push(topic)
+      } else if (isUnfinished === true) unfinished.push(topic)
+      else if (!listed.has(topic) && (isListWhole !== true || open !== false)) {
+        due.push(topic)
+        groups++
+      }
     }
-    if (isUnfinished === true) unfinished.push(topic)
-    if (isUnfinished === true || listed.has(topic) || (isListWhole === true && open === false))
-      continue
-    await tell(topic)
-    if (++groups % shownAtOnce === 0) line.progress(`${groups} groups have forgotten them`)
+    await tellAll(due)
+    if (Math.floor(groups / shownAtOnce) > Math.floor(before / shownAtOnce))
+      line.progress(`${groups} groups have forgotten them`)
   }
   return { unreadable, unfinished }
 }

@@ -15,7 +15,7 @@ import { print, printJson, printList, printTable, ProgressLine, say } from '../o
 import { askPeople, jsonOption, lastingName, lookAt } from './people-call.ts'
 import { removeTraces, removeWritten } from './remove-written.ts'
 import { day, findAll } from './users.ts'
-import { allGroups } from './written-in.ts'
+import { pagesOfGroups } from './written-in.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
 
@@ -86,9 +86,10 @@ const findCommand: CommandModule<object, PeopleArguments & { text: string; unfin
 
 async function listUnfinished(text: string, json: boolean, where: Whereabouts): Promise<void> {
   const topics: { topic: string }[] = []
-  for await (const { topic, isUnfinished } of allGroups(where, 'chats too'))
-    if (isUnfinished === true && topic.toLowerCase().includes(text.toLowerCase()))
-      topics.push({ topic })
+  for await (const page of pagesOfGroups(where, 'chats too'))
+    for (const { topic, isUnfinished } of page)
+      if (isUnfinished === true && topic.toLowerCase().includes(text.toLowerCase()))
+        topics.push({ topic })
   if (json) return printJson({ topics })
   printList(
     ['topic'],

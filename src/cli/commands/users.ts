@@ -4,11 +4,12 @@ import { once } from 'node:events'
 import { finished } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { CommandModule, Options } from 'yargs'
-import type { Changed, FoundPage, NewPassword } from '../../admin/people.ts'
+import type { Changed, FoundPage, MessagesPage, NewPassword } from '../../admin/people.ts'
 import type { PrivateNote } from '../../admin/private-notes.ts'
 import type { AccountFacts, FoundAccount } from '../../chat/admin-views.ts'
 import type { SeenScheduled, SeenScheduledPage } from '../../chat/scheduled.ts'
 import { fndTopic } from '../../ids/topic-name.ts'
+import { someAtOnce } from '../../limits.ts'
 import { syncName } from '../../store/sync-path.ts'
 import { writeKeptNumbers } from '../../wire/exact-numbers.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
@@ -17,7 +18,8 @@ import { CommandFailed } from '../exit-codes.ts'
 import { eraseCommand } from './erase-user.ts'
 import { askPeople, jsonOption, lastingName, lookAt } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
-import { TopicsUnreadable, visitWrittenIn, writtenBy } from './written-in.ts'
+import { smallRequestsAtOnce, TopicsUnreadable, visitWrittenIn, writtenBy } from './written-in.ts'
+import type { OtherVisits } from './written-in.ts'
 import { printJson, printList, printNeeded, ProgressLine, say } from '../output.ts'
 import { refuseUnwritable } from '../result-file.ts'
 
@@ -237,14 +239,13 @@ const exportCommand: CommandModule<object, PeopleArguments & { who: string; out?
     await writeZipped(file, async (write) => {
       await write({ kind: 'account', ...account })
       for await (const message of scheduledBy(account.uid, where)) await write(message)
-      for (const topic of ['fnd', ...account.topics]) {
-        // Any other topic that cannot be read is found again below.
-        const note = await lookAt<PrivateNote>(where, ['users', account.uid, 'private', topic])
+      // Any other topic that cannot be read is found again below.
+      for await (const [topic, note] of notesOf(account, where)) {
         if (topic === 'fnd') lacksContacts = note === null
         if (note !== null && note.private !== null) await write({ kind: 'private', topic, ...note })
       }
-      unreadable = await visitWrittenIn(account, where, async (topic) => {
-        for await (const page of writtenBy(account.uid, topic, where)) {
+      unreadable = await visitWrittenIn(account, where, async (topic, others) => {
+        for await (const page of inTurn(writtenBy(account.uid, topic, where), others)) {
           for (const message of page) await write({ kind: 'message', ...message })
           messages += page.length
           line.progress(`${messages} messages`)
@@ -262,6 +263,42 @@ const exportCommand: CommandModule<object, PeopleArguments & { who: string; out?
     say(`${file} has the account of ${account.login || account.uid} and ${messages} messages`)
     say(notExported)
   },
+}
+
+/** Null: it cannot be read. */
+async function* notesOf(
+  { uid, topics }: AccountFacts,
+  where: Whereabouts,
+): AsyncGenerator<readonly [string, PrivateNote | null]> {
+  const all = ['fnd', ...topics]
+  for (let at = 0; at < all.length; at += smallRequestsAtOnce) {
+    const some = all.slice(at, at + smallRequestsAtOnce)
+    const notes = new Map<string, PrivateNote | null>(some.map((topic) => [topic, null]))
+    await someAtOnce(smallRequestsAtOnce, some, async (topic) => {
+      notes.set(topic, await lookAt(where, ['users', uid, 'private', topic]))
+    })
+    yield* notes
+  }
+}
+
+/** Gives the pages of a topic after those of all earlier ones. Until then it reads ahead, up to the second page with messages. */
+async function* inTurn(
+  pages: AsyncIterable<MessagesPage['messages']>,
+  { turn, ended }: OtherVisits,
+): AsyncGenerator<MessagesPage['messages']> {
+  let held: MessagesPage['messages'] = []
+  try {
+    for await (const page of pages) {
+      ended.throwIfAborted()
+      if (page.length === 0) continue
+      if (held.length > 0) yield await turn.then(() => held)
+      held = page
+    }
+  } catch (error) {
+    if (error instanceof TopicsUnreadable) yield await turn.then(() => held)
+    throw error
+  }
+  if (held.length > 0) yield await turn.then(() => held)
 }
 
 async function* scheduledBy(uid: string, where: Whereabouts): AsyncGenerator<SeenScheduled> {

@@ -7,6 +7,7 @@ import type {
 } from '../../chat/admin-views.ts'
 import { sysTopic } from '../../ids/topic-name.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
+import { someAtOnce } from '../../limits.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -14,6 +15,10 @@ import { askPeople, lookAt } from './people-call.ts'
 
 /** After so many pages a reading asks where the topic ends now, and stops there. People may write between any two of its requests. */
 const pagesWithoutEnd = 8
+/** Topics whose messages are read at the same time. A page may have 256 KiB, and they share the links between nodes. */
+const readAtOnce = 4
+/** Topics that get a request of a few bytes at the same time. */
+export const smallRequestsAtOnce = 8
 
 /** `done`: what the command has done all the same. */
 export class TopicsUnreadable extends CommandFailed {
@@ -60,18 +65,36 @@ export function topicIfAny(
   )
 }
 
-/** Calls `visit` for each topic in which the user may have written. Returns those that cannot be read: they hold up no others. */
+/** What a visit learns of the others. */
+export interface OtherVisits {
+  /** Resolves when those of all earlier topics have ended. */
+  readonly turn: Promise<unknown>
+  /** One of them has failed, and so will the command. */
+  readonly ended: AbortSignal
+}
+
+/**
+ * Calls `visit` for each topic in which the user may have written, for a few at a time. Returns those that cannot be read: they hold up
+ * no others.
+ */
 export async function visitWrittenIn(
   account: AccountFacts,
   where: Whereabouts,
-  visit: (topic: TopicName) => Promise<void>,
+  visit: (topic: TopicName, others: OtherVisits) => Promise<void>,
 ): Promise<TopicName[]> {
   const unreadable: TopicName[] = []
-  for await (const topic of mayHaveWrittenIn(account, where)) {
-    await visit(topic).catch((error: unknown) => {
-      if (!(error instanceof TopicsUnreadable)) throw error
-      unreadable.push(topic)
+  let turn: Promise<unknown> = Promise.resolve()
+  for await (const topics of mayHaveWrittenIn(account, where)) {
+    const failed = new Set<TopicName>()
+    await someAtOnce(readAtOnce, topics, (topic, ended) => {
+      const visited = visit(topic, { turn, ended }).catch((error: unknown) => {
+        if (!(error instanceof TopicsUnreadable)) throw error
+        failed.add(topic)
+      })
+      turn = Promise.allSettled([turn, visited]).then(() => undefined)
+      return visited
     })
+    unreadable.push(...topics.filter((topic) => failed.has(topic)))
   }
   return unreadable
 }
@@ -83,19 +106,21 @@ export async function visitWrittenIn(
 async function* mayHaveWrittenIn(
   { topics, leftTopics, isListWhole }: AccountFacts,
   where: Whereabouts,
-): AsyncGenerator<TopicName> {
+): AsyncGenerator<TopicName[]> {
   const listed = new Set([...topics, ...leftTopics, sysTopic])
-  yield* listed
-  for await (const { topic, open, seq } of allGroups(where)) {
-    if (seq === 0 || listed.has(topic)) continue
-    if (isListWhole !== true || open !== false) yield topic
+  yield [...listed]
+  for await (const page of pagesOfGroups(where)) {
+    yield page
+      .filter(({ topic, seq }) => seq !== 0 && !listed.has(topic))
+      .filter(({ open }) => isListWhole !== true || open !== false)
+      .map(({ topic }) => topic)
   }
 }
 
-export async function* allGroups(
+export async function* pagesOfGroups(
   where: Whereabouts,
   withUnfinished: WithUnfinished = false,
-): AsyncGenerator<FoundGroup> {
+): AsyncGenerator<readonly FoundGroup[]> {
   const also = {
     ...(withUnfinished !== false && { unfinished: 'yes' }),
     ...(withUnfinished === 'chats too' && { chats: 'yes' }),
@@ -103,7 +128,7 @@ export async function* allGroups(
   for (let after: string | null = ''; after !== null;) {
     const query: Record<string, string> = { after, ...also }
     const page: FoundPage = await askPeople(where, (it) => it.people('GET', ['topics'], { query }))
-    yield* page.found as readonly FoundGroup[]
+    yield page.found as readonly FoundGroup[]
     after = page.next
   }
 }
