@@ -1,5 +1,7 @@
 import { sometimes } from '../assert.ts'
+import { asError } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import { SeldomLines } from '../limits.ts'
 import type { Clock, Counter, Gauge, Logger, Metrics, Timers } from '../ports.ts'
 import type { Index, RaftId, SnapshotMeta } from '../raft/entry.ts'
 import type { Message } from '../raft/message.ts'
@@ -57,6 +59,7 @@ export class SnapshotSource {
   readonly #store: Store
   readonly #bulk: BulkPort | undefined
   readonly #logger: Logger
+  readonly #lines: SeldomLines
   readonly #timers: Timers
   readonly #guard: (task: () => void) => void
   readonly #isExchanging: (id: GroupId) => boolean
@@ -96,6 +99,7 @@ export class SnapshotSource {
     this.#store = deps.store
     this.#bulk = deps.bulk
     this.#logger = deps.logger
+    this.#lines = new SeldomLines(deps.clock)
     this.#timers = deps.timers
     this.#guard = deps.guard
     const { metrics } = deps
@@ -246,7 +250,9 @@ export class SnapshotSource {
         return 'installed'
       }
     } catch (error) {
-      this.#logger.warn({ group: group.id, to: m.to, error: String(error) }, 'snapshot not sent')
+      // A follower that takes in others closes the stream without a reason, and Raft soon tries again.
+      const level = this.#lines.isDue(`${m.to} ${asError(error).name}`) ? 'warn' : 'debug'
+      this.#logger[level]({ group: group.id, to: m.to, error: String(error) }, 'snapshot not sent')
     }
     sink?.abort()
     if (this.#stalled.has(m.to))
