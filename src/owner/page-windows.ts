@@ -8,7 +8,7 @@ export const smallPageBytes = 16 * 1024
 /** No window is smaller, and no page is cut shorter, bytes. Above `smallPageBytes`, so that a cut page is always counted. */
 export const leastWindowBytes = 32 * 1024
 /** The window of a link that has carried no page for `idleMs` is at most this, bytes. The line may have changed. */
-const firstWindowBytes = limits.historyPageBytes
+export const firstWindowBytes = 128 * 1024
 const idleMs = 5_000
 const mostWindowBytes = 8 * 1024 * 1024
 /** A window is what the line carries in two of its shortest round trips and so many ms. Other messages wait about that long. */
@@ -98,8 +98,8 @@ export class PageWindows {
 
   /** How large the next page for this node should be, so that all who wait get their turn soon, bytes. */
   pageBytes(to: NodeIndex): number {
-    const window = this.#windows.get(to)
-    if (window === undefined) return Infinity
+    if (this.#deps.linkTo?.(to) === undefined) return Infinity
+    const window = this.#windowOf(to)
     const isShort = window.isNarrow || window.waiting > maxWaitingBytes / 2
     const shares = isShort ? 1 + window.readers.size : 1
     return Math.max(leastWindowBytes, Math.floor(window.size / shares))

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
 import { limits } from '../../src/limits.ts'
 import {
+  firstWindowBytes,
   leastWindowBytes,
   maxPageWaitMs,
   maxWaitingBytes,
@@ -90,7 +91,7 @@ describe('on a line', () => {
   test.each([1, 300])('that is wide, with round trips of %i ms, nobody waits long', (rttMs) => {
     const alone = new Line(1_000, rttMs)
     alone.read(1, 8, fullPage / 2)
-    expect(alone.queuedMs).toHaveLength(4)
+    expect(alone.queuedMs).toHaveLength(5)
     const ends = new Line(1_000, rttMs).read(32, 8, fullPage / 2)
     expect(Math.max(...ends)).toBeLessThan(12 * rttMs + 400)
   })
@@ -153,7 +154,7 @@ describe('while a page is under way', () => {
   test('once the line has proved narrow, the readers who wait share the window', () => {
     const { time, windows, offer, arrive } = held()
     for (const reader of 'ab') offer(reader)
-    expect(windows.pageBytes(2)).toBe(fullPage)
+    expect(windows.pageBytes(2)).toBe(firstWindowBytes)
     time.advance(504) // twice as long as a window may take
     arrive()
     expect(windows.pageBytes(2)).toBe(fullPage / 2 / 2)
@@ -164,7 +165,7 @@ describe('while a page is under way', () => {
   test('so they do when half of the memory for waiting is taken', () => {
     const { windows, offer } = held()
     for (let n = 0; n <= maxWaitingBytes / fullPage / 2; n++) {
-      expect(windows.pageBytes(2)).toBe(fullPage)
+      expect(windows.pageBytes(2)).toBe(firstWindowBytes)
       offer(`r${n}`)
     }
     expect(windows.pageBytes(2)).toBe(leastWindowBytes)
@@ -213,7 +214,7 @@ describe('between nodes', () => {
     one.send(group, history)
     two.send(group, history)
     await world.settle(25 * maxPageWaitMs)
-    expect([one.data(group).length, two.got]).toEqual([6, []])
+    expect([one.data(group).length, two.got]).toEqual([3, []])
     for (let i = 0; i < 30; i++) {
       arrive()
       await world.settle(50)
