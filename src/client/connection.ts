@@ -108,7 +108,7 @@ export class Connection {
       longest,
       maxMs,
       ask: () => this.#socket.send(probe),
-      sendingMs: this.#options.sendingMs,
+      sendingMs: () => this.#options.sendingMs(),
       dead: () => this.close(nothingHeard),
     })
   }

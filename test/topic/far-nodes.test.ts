@@ -51,7 +51,7 @@ async function scene(rttMs: number, groups: number, partitions = 4) {
   await client.me()
   world.links.set('2 1', { leastRttMs: rttMs, whenArrived: () => false })
 
-  const rounds = async (begin: () => void): Promise<number> => {
+  const rounds = async (begin: () => unknown): Promise<number> => {
     const { topics } = world.node(1)
     const receive = topics.receive.bind(topics)
     const held: Parameters<typeof receive>[] = []
@@ -79,7 +79,7 @@ describe.each([
     const get: Command = { kind: 'get', query: { what: ['sub'] } }
     expect(await rounds(() => client.send(meTopic(anna), get))).toBe(list)
     const rows = client.got.flatMap(({ meta }) => meta?.sub ?? [])
-    expect(rows.map(({ topic }) => topic).toSorted()).toEqual(names.toSorted())
+    expect(rows.map(({ topic }): string => topic).toSorted()).toEqual(names.toSorted())
   })
 
   test(`a search in 40 chats takes ${search}`, async () => {

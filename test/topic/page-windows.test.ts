@@ -227,14 +227,14 @@ describe('between nodes', () => {
 
   test('so is one for which there is no memory', async () => {
     const { world, one, arrive } = await scene()
-    const many = Array.from({ length: 40 }, (_, n) => one.beside(`more${n}`))
+    const many = Array.from({ length: 70 }, (_, n) => one.beside(`more${n}`))
     for (const reader of many) await reader.sub(group)
     for (const reader of many) reader.send(group, history)
     await world.settle(1_000)
     expect(world.node(1).counts.get('pages_refused_total')).toBeGreaterThan(0)
     world.links.clear()
     arrive()
-    await world.settle(60_000)
+    await world.settle(20_000)
     for (const reader of many) expect(reader.data(group).map(([seq]) => seq)).toEqual(seqs)
   })
 
