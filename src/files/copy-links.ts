@@ -5,7 +5,7 @@ import { numberFloor } from '../ids/number-floor.ts'
 import type { BulkPort, BulkSink } from '../peer/bulk-port.ts'
 import type { BootId } from '../peer/identity.ts'
 import { PeerRequests } from '../peer/requests.ts'
-import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
+import type { Clock, Counter, Logger, Metrics, Timers } from '../ports.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
 import type { Copies } from './copies.ts'
@@ -30,6 +30,8 @@ const sliceBytes = 32 * 1024
 const maxCopiesToNode = 8
 /** The same for all nodes together. Two that hang leave a third one all its places. */
 const maxCopies = 3 * maxCopiesToNode
+/** Copies that wait for one node, each with an open file: one for each upload that may be under way. Above: that node fetches it later. */
+export const maxWaitingCopies = 512
 /** Parts that wait for their turn. Above: the node that asks is told to ask another one. */
 const maxWaitingParts = 4_096
 /** Copies that are open at the same time to tell other nodes that they are here. Other questions wait for their turn. */
@@ -85,12 +87,17 @@ export class CopyLinks {
   readonly #lines = new Map<NodeIndex, Line>()
   readonly #awaited = new Map<number, Awaited>()
   readonly #leaving = new Set<FileId>()
+  readonly #unsent: Counter
   #early = 0
   /** Of parts. One that the last run of this node asked for may still come, so each run has numbers of its own. */
   #lastNumber: number
 
   constructor(deps: CopyLinkDeps) {
     this.#deps = deps
+    this.#unsent = deps.metrics.counter(
+      'files_unsent_total',
+      'Copies that were not sent because too many waited for their node. It fetches them later',
+    )
     this.#lastNumber = numberFloor(deps.bootId)
     this.#requests = new PeerRequests({
       ...deps,
@@ -110,6 +117,10 @@ export class CopyLinks {
     const { size, hash } = reader.foot
     const header: CopyHeader = ['copy', file, hash, checkOf(reader.foot)]
     const line = this.#lineTo(to)
+    if (line.places.waiting >= maxWaitingCopies) {
+      this.#unsent.add()
+      return false
+    }
     const { stalls } = line
     const send = () => this.#send(to, file, header, reader.read(0, size, { isRaw: true }))
     return line.places.run(async () => line.stalls === stalls && this.#pushes.run(send))

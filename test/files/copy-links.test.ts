@@ -2,7 +2,7 @@ import { Readable } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { CopyDamaged } from '../../src/files/copy-format.ts'
-import { CopyLinks } from '../../src/files/copy-links.ts'
+import { CopyLinks, maxWaitingCopies } from '../../src/files/copy-links.ts'
 import type { CopyLinkDeps } from '../../src/files/copy-links.ts'
 import { Pace } from '../../src/group/pace.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
@@ -153,14 +153,16 @@ test.for(['write', 'end'])('P10: a keeper that hangs in %s holds up no other', a
   const file = 'a' as FileId
   const ends: boolean[] = []
   const note = (isKept: boolean) => ends.push(isKept)
-  for (let n = 0; n < 40; n++) void links.push(2, file, reader).then(note)
+  const all = 8 + maxWaitingCopies
+  for (let n = 0; n < all; n++) void links.push(2, file, reader).then(note)
+  expect(await links.push(2, file, reader)).toBe(false) // it would hold one more open file
   void links.begin(file, [2])?.finish(2, foot).then(note)
   void links.push(3, file, reader).then(note)
   await setImmediate()
   expect(ends.splice(0)).toEqual([true])
   await time.advance(60_000)
   await setImmediate()
-  expect(ends).toEqual(Array(41).fill(false))
+  expect(ends).toEqual(Array(all + 1).fill(false))
   hangs = false
   expect(await links.push(2, file, reader)).toBe(true)
 })
