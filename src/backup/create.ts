@@ -157,15 +157,15 @@ async function storeFiles(
   { source, before, to, put, counts, listener }: FileWork,
 ): Promise<Pick<BackupManifest, 'files' | 'missingFiles'>> {
   const missing = new Map(wanted.map((file) => [file.id, file]))
-  const files: StoredFile[] = []
+  const stored = new Map<FileId, StoredFile>()
   let { bytes } = counts // `put` also counts the parts of tries that fail
   const take = (file: StoredFile | null): void => {
     const found = file === null ? undefined : missing.get(file.id)
     if (file === null || found === undefined) return
     missing.delete(file.id)
-    files.push({ ...file, uid: found.uid, at: found.facts.at })
+    stored.set(file.id, { ...file, uid: found.uid, at: found.facts.at })
     bytes += file.size
-    listener.progress({ ...counts, bytes }, files.length, wanted.length)
+    listener.progress({ ...counts, bytes }, stored.size, wanted.length)
   }
   const takeFrom = async (older: BackupManifest): Promise<void> => {
     for (const file of older.files) {
@@ -193,6 +193,7 @@ async function storeFiles(
     })
   }
   counts.bytes = bytes
+  const files = wanted.flatMap(({ id }) => stored.get(id) ?? []) // not in the order in which they came
   return { files, missingFiles: [...missing.keys()] }
 }
 

@@ -53,6 +53,7 @@ beforeEach(async () => {
     unfinished: new UnfinishedMessages(memory, noMetrics.counter('cuts', '')),
     begin: (session: SessionConnection) => `s${sessions.push(session)}`,
     flusher: new TurnFlusher(time, { frames: 10, bytes: 1e6 }, { memory, untaken }),
+    clock: time,
     timers: time,
     logger: silentLogger,
     metering: reads,

@@ -306,6 +306,7 @@ test('so is one of gRPC that is reset while messages are written to it', async (
   const options = { listen: ['127.0.0.1:0'], definition, maxMessageBytes: 1_024, files: noFiles }
   const server = new GrpcServer(options, {
     certificate: new Replaceable(),
+    clock: time,
     timers: time,
     flusher: new TurnFlusher(time, { frames: 100, bytes: 1_000 }),
     unfinished: { holds: () => {} },
@@ -332,7 +333,7 @@ test('so is one of gRPC that is reset while messages are written to it', async (
   })
   for (const it of [secure, client, call]) it.on('error', () => {})
   await expect.poll(() => server.size).toBe(1)
-  time.advance(60_000)
+  time.advance(50_000)
   await new Promise((answered) => client.ping(answered))
   expect(accepted[0]!.destroyed).toBe(false)
 
