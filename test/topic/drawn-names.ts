@@ -314,8 +314,10 @@ class Names implements Story {
   async #look(uid: UserId, serial: number, topic: TopicName, commands: Command[]): Promise<any[]> {
     const client = new Client(this.#world, 1, uid, `look${++this.#count}`, serial)
     for (const command of commands) {
-      client.send(topic, command, clientTopicName(topic, uid))
-      await pass(this.#world, 0)
+      const id = client.send(topic, command, clientTopicName(topic, uid))
+      // No time passes, but an answer of many steps takes many turns.
+      for (let turns = 0; turns < 10 && client.answer(id) === undefined; turns++)
+        await pass(this.#world, 0)
     }
     client.gone()
     return client.got
