@@ -19,7 +19,7 @@ const maxGain = 4
 export const maxPageWaitMs = limits.requestDeadlineMs / 2
 /** Of the pages that wait for one link, bytes. One reader may have as much as is free. Above: the page is refused. */
 export const maxWaitingBytes = 16 * 1024 * 1024
-/** That takes so long, ms, because the page is asked for again at once. */
+/** A page for which there is no memory is refused only after this time, ms: the edge asks for it again at once. */
 const refusalMs = 250
 
 export interface PageWindowsDeps {
@@ -48,7 +48,7 @@ interface Reader {
 class PageWindow {
   /** So much may be under way. One page always may. */
   size = firstWindowBytes
-  /** False while the window doubles with each round trip: then whoever waits will not wait for long. */
+  /** A page has taken too long. It is false again once the window can double: then nobody will wait for long. */
   isNarrow = false
   underWay = 0
   /** Of all pages so far. */
