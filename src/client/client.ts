@@ -2,6 +2,8 @@ import { Collector } from './collector.ts'
 import type { HistoryQuery } from './collector.ts'
 import { answersToGet, answersToSet, type ExpectedAnswers } from './expected-answers.ts'
 import { Feeds } from './feeds.ts'
+import { foundInAll, foundInTopic, searchTimeoutMs } from './found.ts'
+import type { FoundInAll, FoundInTopic, SearchAnswer } from './found.ts'
 import { guarded } from './guarded.ts'
 import type { ClientEvents, ClientOptions, PublishOptions, SignUp } from './client-options.ts'
 import { LiveSession, type RequestOptions } from './live-session.ts'
@@ -21,7 +23,7 @@ export { textOf } from './text.ts'
 export type { CallOutcome, RequestAnswer, RequestOptions, Subscription, SubscribeOptions }
 export type { Ctrl, Data, GetRequest, HistoryQuery, Info, Meta, Pres }
 export type { ClientEvents, ClientOptions, PublishOptions, SignUp }
-export type { WaitingMessage, ScheduleOptions }
+export type { FoundInAll, FoundInTopic, WaitingMessage, ScheduleOptions }
 
 /**
  * A user's connection to a cluster. Give it the addresses of some nodes: it stays connected to one
@@ -34,12 +36,14 @@ export class FlotillaClient {
   readonly #events: ClientEvents
   readonly #collectors = new Set<Pick<Collector, 'take'> & Partial<Collector>>()
   readonly #deps: ClientDeps
+  readonly #searchTimeoutMs: number
   #newTopics = 0
 
   constructor(options: ClientOptions) {
     const deps = options.deps ?? realClientDeps
     this.#events = options.events ?? {}
     this.#deps = deps
+    this.#searchTimeoutMs = Math.max(searchTimeoutMs, options.requestTimeoutMs ?? 0)
     this.#session = new LiveSession(options, deps, {
       resuming: () => this.#feeds.ready(),
       ready: () => guarded(() => this.#events.ready?.()),
@@ -78,8 +82,8 @@ export class FlotillaClient {
   }
 
   /**
-   * Resolves as ok when a node has answered, and as failed when none did in time. It goes on trying
-   * either way.
+   * Resolves as ok when a node has answered, and as failed when none did in time: 15 s unless you say
+   * otherwise. It goes on trying either way.
    */
   async connect(timeoutMs?: number): Promise<CallOutcome> {
     return await this.#session.connect(timeoutMs)
@@ -231,54 +235,29 @@ export class FlotillaClient {
     topic: string,
     text: string,
     query: { readonly before?: number; readonly limit?: number; readonly from?: string } = {},
-  ): Promise<{
-    readonly outcome: CallOutcome
-    readonly messages: readonly Data[]
-    readonly before?: number
-  }> {
+  ): Promise<FoundInTopic> {
     const { from, ...data } = query
-    const { outcome, params, heard } = await this.#find(topic, { search: text, from }, data)
-    const { found = [], before } = params as { found?: readonly number[]; before?: number }
-    const messages = heard
-      .filter((message) => message.topic === topic && found.includes(message.seq))
-      .toSorted((a, b) => b.seq - a.seq)
-    return { outcome, messages, ...(before === undefined ? {} : { before }) }
+    return foundInTopic(topic, await this.#find(topic, { search: text, from }, data))
   }
 
   /**
    * Finds messages that contain all words of `text` in all topics of the user, at most the latest `limit` of each topic.
-   * The client must be attached to `me`. `isAll`: there are no others. `from`: as above.
+   * The client must be attached to `me`. `from`: as above.
    */
-  async searchAll(
-    text: string,
-    limit = 3,
-    from?: string,
-  ): Promise<{
-    readonly outcome: CallOutcome
-    readonly messages: readonly Data[]
-    readonly isAll: boolean
-  }> {
-    const { outcome, params, heard } = await this.#find('me', { search: text, from }, { limit })
-    const { found = {}, more = false } = params as {
-      found?: Readonly<Record<string, readonly number[]>>
-      more?: boolean
-    }
-    const messages = heard
-      .filter(({ topic, seq }) => found[topic]?.includes(seq))
-      .toSorted((a, b) => Date.parse(b.ts) - Date.parse(a.ts))
-    return { outcome, messages, isAll: outcome.kind === 'ok' && !more }
+  async searchAll(text: string, limit = 3, from?: string): Promise<FoundInAll> {
+    return foundInAll(await this.#find('me', { search: text, from }, { limit }))
   }
 
-  /** `heard`: the messages that came meanwhile, each once. Others than those that were found may be among them. */
   async #find(
     topic: string,
     extra: { readonly search: string; readonly from?: string | undefined },
     data: object,
-  ): Promise<{ outcome: CallOutcome; params: object; heard: readonly Data[] }> {
+  ): Promise<SearchAnswer> {
     const heard = new Map<string, Data>()
     const collector = { take: (one: Data) => void heard.set(`${one.topic} ${one.seq}`, one) }
     this.#collectors.add(collector)
-    const { outcome } = await this.request('get', { topic, what: 'data', data }, { extra })
+    const options = { extra, timeoutMs: this.#searchTimeoutMs }
+    const { outcome } = await this.request('get', { topic, what: 'data', data }, options)
     this.#collectors.delete(collector)
     return {
       outcome: ifKnown(outcome, 'found'),

@@ -107,9 +107,9 @@ export class LiveSession {
 
   /**
    * Begins to connect, and never stops trying. Resolves as ok when ready, as failed at the
-   * deadline or when a node does not accept the API key.
+   * deadline or when a node does not accept the API key. The usual deadline has room for two attempts.
    */
-  async connect(timeoutMs = 10_000): Promise<CallOutcome> {
+  async connect(timeoutMs = 15_000): Promise<CallOutcome> {
     if (this.#connection === null && this.#state === 'connecting') this.#attempt()
     if (this.#state === 'ready') return readyOutcome
     if (this.#state === 'closed') return notSent('closed')

@@ -16,7 +16,7 @@ export interface LiveSessionOptions {
   readonly userAgent?: string
   /** Of the person, such as `de-CH`. Default: that of the browser. */
   readonly language?: string
-  /** Default deadline of a request, ms. One that is sent gets 1 s more for each 5 kB of its own. From the default of 5 s on, also for what travels before it or its answer, up to a minute each way. */
+  /** Default deadline of a request, ms. One that is sent gets 1 s more for each 5 kB of its own. From the default of 5 s on, also for what travels before it or its answer, up to a minute each way. A search has 30 s at least. */
   readonly requestTimeoutMs?: number
   /** For a connection to open, ms. If it does not, the next one gets twice as long. */
   readonly connectTimeoutMs?: number

@@ -15,8 +15,12 @@ const line = vi.hoisted(() => {
 
     send(text: string): void {
       this.#carry('up', text, () => {
-        for (const data of answersTo(text))
-          this.#carry('down', data, () => this.onmessage({ data }))
+        const answer = (): void => {
+          for (const data of answersTo(text))
+            this.#carry('down', data, () => this.onmessage({ data }))
+        }
+        if (state.thinkMs > 0 && text.startsWith('{"get"')) setTimeout(answer, state.thinkMs)
+        else answer()
       })
     }
 
@@ -42,7 +46,7 @@ const line = vi.hoisted(() => {
       id: (hi ?? pub ?? get ?? sub)?.id,
       code,
       text: 'ok',
-      params: { seq: state.page.count },
+      params: { seq: state.page.count, found: [] },
     }
     const { count, bytes } = state.page
     const isPage = get?.what === 'data' && (get.data?.before ?? Infinity) > 1
@@ -58,6 +62,7 @@ const line = vi.hoisted(() => {
     pages: 0,
     subCode: 200,
     openMs: 4_000,
+    thinkMs: 0,
     page: { count: 1, bytes: 131_000 },
   }
   const state = { Socket, usual, ...usual }
@@ -104,7 +109,28 @@ test('a large message does not delay the end of a connection that is dead', asyn
 
 test('a client connects although TLS takes three round trips', async () => {
   line.openMs = 6_000
-  expect(await published('hello')).toBe('ok')
+  const client = new FlotillaClient({ addresses: ['node:1'] })
+  onTestFinished(() => client.close())
+  const outcome = client.connect()
+  await vi.advanceTimersByTimeAsync(20_000)
+  expect((await outcome).kind).toBe('ok')
+})
+
+test('a search may be silent for much longer than other requests', async () => {
+  line.thinkMs = 8_000
+  const client = new FlotillaClient({ addresses: ['node:1'] })
+  onTestFinished(() => client.close())
+  void client.connect()
+  await vi.advanceTimersByTimeAsync(10_000)
+  line.page = { count: 0, bytes: 0 }
+  const asked = [
+    client.searchAll('lunch'),
+    client.search('slf', 'lunch'),
+    client.history('slf', {}),
+  ]
+  await vi.advanceTimersByTimeAsync(20_000)
+  const kinds = (await Promise.all(asked)).map(({ outcome }) => outcome.kind)
+  expect(kinds).toEqual(['ok', 'ok', 'unknown'])
 })
 
 async function connected(): Promise<FlotillaClient> {
