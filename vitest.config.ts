@@ -11,13 +11,14 @@ const withMutants = 'test/**/mutants.test.ts'
  * not once for each file, which takes half as long.
  */
 const inMemory = [
-  'test/{admin,api,chat,config,goim,group,grpc,hooks,ids,kim,meta,partition,peer,placement,providers,push,raft,ring,simulation,store,topic,validators,wire}/**/*.test.ts',
+  'test/{admin,api,chat,config,goim,group,grpc,ids,kim,meta,partition,peer,placement,providers,push,raft,ring,simulation,store,topic,validators,wire}/**/*.test.ts',
   // A thread that has lowered its priority cannot raise it again, and a module that is loaded cannot be mocked.
   'test/session/**/!(password-floods|password-starvation).test.ts',
   // Those that are left out here start processes, or replace modules, timers or globals.
   'test/backup/!(create-faults|cut|failed-reads|format|lost-files|slow-file|storage).test.ts',
   'test/client/!(slow-line).test.ts',
   'test/files/!(bucket-pace|bucket-rounds|drawn|s3|failing-disk|many-copies).test.ts',
+  'test/hooks/!(far-server).test.ts',
   'test/jepsen-lite/*-{checker,checkers,property}.test.ts',
 ]
 

@@ -202,7 +202,7 @@ test.for(['prometheus/alerts.yml', 'grafana/flotilla.json'])(
     const known = new Set([...reference.matchAll(/^\| `(\w+)`/gm)].map(([, name]) => name))
     const used = read(file).match(/flotilla_\w+/g) ?? []
     expect(used.length).toBeGreaterThan(5)
-    const names = used.map((name) => name.replace(/(?<=_seconds)_count$|_bucket$/, ''))
+    const names = used.map((name) => name.replace(/(?<=_seconds)_(count|sum)$|_bucket$/, ''))
     expect(names.filter((name) => !known.has(name))).toEqual([])
   },
 )

@@ -239,7 +239,18 @@ tests:
       - { series: 'flotilla_hooks_failed_total{node="n2"}', values: 0+1x15 }
       - { series: 'flotilla_hooks_sent_total{node="n2"}', values: 0+9x15 }
       - { series: 'flotilla_hooks_undecided_total{node="n2"}', values: 0 1+0x14 }
+      - { series: 'flotilla_hooks_lag_seconds_sum{node="n2"}', values: 0+5400x15 }
+      - { series: 'flotilla_hooks_lag_seconds_count{node="n2"}', values: 0+9x15 }
+      - { series: 'flotilla_hooks_lag_seconds_sum{node="n3"}', values: 0+5400x15 }
+      - { series: 'flotilla_hooks_lag_seconds_count{node="n3"}', values: 0+900x15 }
     alert_rule_test:
+      - eval_time: 12m
+        alertname: FlotillaHookBehind
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n2 }
+            exp_annotations:
+              summary: The hook takes the events of n2 more than five minutes late
+              cure: The events of one topic come one after the other. Let the program answer first and work afterwards, or move it nearer.
       - { eval_time: 9m, alertname: FlotillaHookFails }
       - { eval_time: 9m, alertname: FlotillaEventsLost }
       - eval_time: 12m

@@ -191,6 +191,13 @@ groups:
         annotations:
           summary: 'The hook takes no events from {{ $labels.node }}'
           cure: '`flotilla hooks` says why. The events wait, within delivery-keep-s and delivery-keep-bytes.'
+      - alert: FlotillaHookBehind
+        expr: rate(flotilla_hooks_lag_seconds_sum[5m]) / rate(flotilla_hooks_lag_seconds_count[5m]) > 300
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The hook takes the events of {{ $labels.node }} more than five minutes late'
+          cure: The events of one topic come one after the other. Let the program answer first and work afterwards, or move it nearer.
       - alert: FlotillaHookUndecided
         expr: rate(flotilla_hooks_undecided_total[5m]) > 0
         for: 10m

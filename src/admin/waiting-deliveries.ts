@@ -12,6 +12,9 @@ import { refusalOf, refusalOfUnanswered } from './admin-refusals.ts'
 /** Receivers may be away for so long before anybody is told, ms: programs restart. */
 const shortAbsenceMs = 60_000
 
+/** Said of a hook that is behind, although no try has failed. */
+const tooSlow = 'it takes them, but is behind'
+
 /** What hooks and push have not taken yet, of the partitions that one node owns. */
 export interface DeliveriesReport {
   /** False: there is neither a hook `after` nor push. */
@@ -53,7 +56,7 @@ export class WaitingDeliveries {
     return { ok: true, value: { isConfigured, seen: owned.length, partitions, receivers } }
   }
 
-  /** Receivers that did not take an event for a while, each once. */
+  /** Receivers that did not take an event for a while, each once. Push may wait on purpose, so only its failures count. */
   stalled(): StalledReceiver[] {
     const until = this.#deps.clock.now() - shortAbsenceMs
     const all = this.#deps.owned().flatMap(({ status }) => status)
@@ -62,11 +65,11 @@ export class WaitingDeliveries {
       const own = all.filter((it) => it.receiver === receiver)
       const [oldest] = own
         .flatMap(({ open }) => open)
-        .filter(({ at, why }) => why !== '' && at < until)
+        .filter(({ at, why }) => (why !== '' || receiver === 'hooks') && at < until)
         .toSorted((a, b) => a.at - b.at)
       if (oldest === undefined) return []
       const waiting = own.reduce((sum, it) => sum + it.waiting, 0)
-      return [{ receiver, waiting, since: oldest.at, why: oldest.why }]
+      return [{ receiver, waiting, since: oldest.at, why: oldest.why || tooSlow }]
     })
   }
 

@@ -1,7 +1,7 @@
 import type { DeliveryEvent } from '../chat/delivery-event.ts'
 import { asError } from '../errors.ts'
 import type { EventDelivery, Errand, Loss, Receiver } from '../partition/receiver.ts'
-import type { Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
+import type { Counter, Histogram, Logger, Metrics, Random, Timers } from '../ports.ts'
 import { eventBody, groupOf, lossBody } from './event-body.ts'
 import { HttpSender, isRefusing } from './http-sender.ts'
 import { LateMessages } from './late-messages.ts'
@@ -16,6 +16,8 @@ import { signedHeaders } from './signature.ts'
 const atOnce = 16
 /** A hook that does not answer for this long has not accepted the event, ms. */
 const answerMs = 15_000
+/** It has a ms more for each byte of the event, up to so many: {@link atOnce} requests may share a line of 128 kbit/s. */
+const maxSendingMs = 300_000
 /** An event is given up when the hook has refused it so often, while it accepted others. */
 const maxRefusals = 10
 /** A 4xx is a clear refusal. Anything else counts as one after so long, ms: perhaps only a part of the hook is broken. */
@@ -50,6 +52,7 @@ export class HookReceiver implements Receiver {
   readonly #late: LateMessages
   readonly #sent: Counter
   readonly #failed: Counter
+  readonly #lag: Histogram
   #wasFailing = false
 
   constructor(settings: NonNullable<HookSettings['after']>, deps: HookDeps) {
@@ -63,6 +66,11 @@ export class HookReceiver implements Receiver {
       'hooks_failed_total',
       'Requests to the hook that it did not accept; the events are sent again',
     )
+    this.#lag = deps.metrics.histogram(
+      'hooks_lag_seconds',
+      'From an event until the hook has accepted it',
+      [0.1, 1, 10, 60, 600, 3_600],
+    )
   }
 
   wants(event: DeliveryEvent): boolean {
@@ -71,7 +79,10 @@ export class HookReceiver implements Receiver {
 
   async take(delivery: EventDelivery, errand: Errand): Promise<boolean> {
     const message = () => this.#late.messageOf(delivery)
-    return this.#bring(delivery.id, () => eventBody({ ...delivery, message }), errand, true)
+    const body = () => eventBody({ ...delivery, message })
+    const isTaken = await this.#bring(delivery.id, body, errand, true)
+    if (isTaken) this.#lag.observe(Math.max(0, this.#deps.clock.now() - delivery.at) / 1_000)
+    return isTaken
   }
 
   async lost(loss: Loss, errand: Errand): Promise<void> {
@@ -131,7 +142,7 @@ export class HookReceiver implements Receiver {
     const { url, headers = {} } = this.#settings
     const signed = signedHeaders(secretsOf(this.#settings), id, this.#deps.clock.now(), body)
     try {
-      const options = { headers: { ...headers, ...signed }, body, withinMs: answerMs }
+      const options = { headers: { ...headers, ...signed }, body, withinMs: patienceFor(body) }
       const { status, retryAfterMs } = await this.#sender.post(url, options)
       if (status >= 200 && status < 300) {
         this.#pacer.leave(kind, 'accepted')
@@ -163,6 +174,11 @@ export class HookReceiver implements Receiver {
     if (why === null) this.#deps.logger.info({}, 'the hook accepts events again')
     else this.#deps.logger.warn({ why }, 'the hook does not accept events: they are kept for it')
   }
+}
+
+/** How long the hook may take for a request with this body, ms. */
+function patienceFor(body: string): number {
+  return answerMs + Math.min(maxSendingMs, Buffer.byteLength(body))
 }
 
 /** Null: it is not wanted any more. A topic may take seconds to answer, and then the next owner may have sent later events. */

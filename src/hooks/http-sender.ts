@@ -2,7 +2,7 @@ import { Agent as HttpAgent, request as httpRequest } from 'node:http'
 import type { IncomingMessage } from 'node:http'
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 import { isIP } from 'node:net'
-import type { LookupFunction } from 'node:net'
+import type { LookupFunction, Socket } from 'node:net'
 import ipaddr from 'ipaddr.js'
 import { allowEarlyAnswers } from '../tcp/early-answer.ts'
 import { lookupWithoutThreads, sharedLookup, withEachAttempt } from '../tcp/name-lookups.ts'
@@ -15,6 +15,8 @@ const answerStartBytes = 64 * 1024
 const maxIdleSockets = 16
 /** A body that nobody needs may take so long to end, ms. Above: its connection is given up. */
 const skipBodyMs = 100
+/** So much of the time to make a connection does not count for its request, ms. */
+const maxConnectingMs = 2_000
 /** Errors of a connection that the other side has ended. */
 const endedCodes: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE'])
 /** These say something about the program or the network. Other 4xx are about the request. */
@@ -30,7 +32,7 @@ export interface HttpAnswer {
 export interface PostOptions {
   readonly headers: Readonly<Record<string, string | number>>
   readonly body: string | Buffer
-  /** The whole request may take this long, ms. */
+  /** The whole request may take this long, ms. If it needs a new connection, see {@link Deadline}. */
   readonly withinMs: number
   /** For a caller who needs the whole body: a longer one is no answer. Missing: a 2xx has none, others its beginning. */
   readonly maxAnswerBytes?: number
@@ -39,6 +41,43 @@ export interface PostOptions {
 /** What goes to the other side. */
 interface Outgoing extends Pick<PostOptions, 'headers' | 'body' | 'withinMs'> {
   readonly method: string
+}
+
+/**
+ * The time of one request. It begins anew with each step of a new connection, which costs a far server two or three more round
+ * trips. Otherwise a deadline that is enough for a kept connection could end each new one before it is kept.
+ */
+class Deadline {
+  readonly #late = new AbortController()
+  readonly #ms: number
+  readonly #lastAt: number
+  #timer: NodeJS.Timeout
+
+  constructor(ms: number) {
+    this.#ms = ms
+    this.#lastAt = performance.now() + ms + maxConnectingMs
+    this.#timer = this.#after(ms)
+  }
+
+  get signal(): AbortSignal {
+    return this.#late.signal
+  }
+
+  follow(socket: Socket): void {
+    const renew = (): void => {
+      clearTimeout(this.#timer)
+      this.#timer = this.#after(Math.max(0, Math.min(this.#ms, this.#lastAt - performance.now())))
+    }
+    if (socket.connecting) socket.once('connect', renew).once('secureConnect', renew)
+  }
+
+  end(): void {
+    clearTimeout(this.#timer)
+  }
+
+  #after(ms: number): NodeJS.Timeout {
+    return setTimeout(() => this.#late.abort(), ms).unref()
+  }
 }
 
 /**
@@ -111,12 +150,14 @@ export class HttpSender {
     const url = new URL(address)
     const host = url.hostname.replace(/^\[|\]$/g, '')
     if (!this.#allowsPrivate && isIP(host) !== 0 && !isPublic(host)) throw new PrivateAddress(host)
-    const signal = AbortSignal.timeout(options.withinMs)
+    const deadline = new Deadline(options.withinMs)
     try {
-      return await read(await this.#send(url, options, signal, true))
+      return await read(await this.#send(url, options, deadline, true))
     } catch (error) {
-      if (signal.aborted) throw new Error(`no answer within ${options.withinMs} ms`)
+      if (deadline.signal.aborted) throw new Error(`no answer within ${options.withinMs} ms`)
       throw withEachAttempt(error)
+    } finally {
+      deadline.end()
     }
   }
 
@@ -127,15 +168,17 @@ export class HttpSender {
   #send(
     url: URL,
     options: Outgoing,
-    signal: AbortSignal,
+    deadline: Deadline,
     isFirst: boolean,
   ): Promise<IncomingMessage> {
+    const { signal } = deadline
     const [request, agent] =
       url.protocol === 'https:' ? [httpsRequest, this.#https] : [httpRequest, this.#http]
     return new Promise((resolve, reject) => {
       const sent = request(url, { method: options.method, headers: options.headers, signal, agent })
       allowEarlyAnswers()
       answerAtUpgrade(sent)
+      sent.once('socket', (socket) => deadline.follow(socket))
       let isAnswered = false
       sent.once('response', (answer) => {
         isAnswered = true
@@ -145,10 +188,14 @@ export class HttpSender {
         const isStale = sent.reusedSocket && !isAnswered && endedCodes.has(error.code)
         if (!isStale || !isFirst || this.#isClosed) return reject(error)
         endIdle(agent, sent.host)
-        resolve(this.#send(url, options, signal, false))
+        resolve(this.#send(url, options, deadline, false))
       })
       // A request tells of no error while it waits for a connection.
-      const late = (): void => reject(new Error('too late'))
+      const late = (): void => {
+        // A proxy that has forgotten this connection has forgotten the idle ones, too. Each would cost another request.
+        if (sent.reusedSocket) endIdle(agent, sent.host)
+        reject(new Error('too late'))
+      }
       signal.addEventListener('abort', late)
       const forget = (): void => signal.removeEventListener('abort', late)
       sent.once('response', forget).once('error', forget)

@@ -11,10 +11,20 @@ const retryShare = 1 / 2
 /** `retry`: it has failed before, so another failure says little about the receiver. */
 export type Try = 'first' | 'retry'
 
+/** A request that waits for its turn. */
+interface Waiting {
+  /** How often it has failed in a row. */
+  readonly failures: number
+  readonly topic: string
+  wake(): void
+}
+
 /** The requests of one kind of {@link Try}. */
 class Line {
-  /** In the order in which they came, each with how often it has failed. */
-  readonly waiting = new Map<() => void, number>()
+  /** In the order in which they came. */
+  readonly waiting = new Set<Waiting>()
+  /** The same by topic, in the order of their turns. */
+  readonly #byTopic = new Map<string, Set<Waiting>>()
   readonly backoff: Backoff
   running = 0
   isFailing = false
@@ -23,6 +33,29 @@ class Line {
 
   constructor(random: Random) {
     this.backoff = new Backoff(pauses, random)
+  }
+
+  add(request: Waiting): void {
+    this.waiting.add(request)
+    this.#byTopic.set(request.topic, (this.#byTopic.get(request.topic) ?? new Set()).add(request))
+  }
+
+  remove(request: Waiting): void {
+    this.waiting.delete(request)
+    const ofTopic = this.#byTopic.get(request.topic)
+    ofTopic?.delete(request)
+    if (ofTopic?.size === 0) this.#byTopic.delete(request.topic)
+  }
+
+  /** The oldest of the topic whose turn it is. That topic comes last afterwards. */
+  turn(): Waiting | undefined {
+    const [next] = this.#byTopic
+    if (next === undefined) return undefined
+    const [topic, ofTopic] = next
+    this.#byTopic.delete(topic)
+    this.#byTopic.set(topic, ofTopic)
+    const [oldest] = ofTopic
+    return oldest
   }
 }
 
@@ -38,7 +71,7 @@ export class Pacer {
   readonly #lines: Readonly<Record<Try, Line>>
   #lastTry: Try = 'retry'
   /** The first try that came last, and whether it goes before the oldest. */
-  #newest: (() => void) | null = null
+  #newest: Waiting | null = null
   #isNewestNext = false
   /** The receiver has asked for a pause until then, monotonic ms. */
   #askedUntil = 0
@@ -72,24 +105,25 @@ export class Pacer {
 
   /**
    * Resolves with true when a request may go; call `leave` when it has ended. False: `signal` came first.
-   * `failures`: how often it has failed in a row.
+   * `failures`: how often it has failed in a row. Topics take turns, so a large group holds up no other chat for long.
    */
-  enter(kind: Try, signal?: AbortSignal, failures = 0): Promise<boolean> {
-    const { waiting } = this.#lines[kind]
+  enter(kind: Try, signal?: AbortSignal, failures = 0, topic = ''): Promise<boolean> {
+    const line = this.#lines[kind]
     return new Promise((resolve) => {
       if (signal?.aborted === true) return resolve(false)
-      const end = (): void => {
+      const wake = (): void => {
         signal?.removeEventListener('abort', giveUp)
         resolve(true)
       }
+      const request = { failures, topic, wake }
       const giveUp = (): void => {
-        waiting.delete(end)
+        line.remove(request)
         resolve(false)
       }
       signal?.addEventListener('abort', giveUp)
       if (!this.#hasFirstTries) this.#movedAt = this.#clock.monotonic()
-      waiting.set(end, failures)
-      if (kind === 'first') this.#newest = end
+      line.add(request)
+      if (kind === 'first') this.#newest = request
       this.#next()
     })
   }
@@ -142,9 +176,11 @@ export class Pacer {
   close(): void {
     this.isClosed = true
     this.#timer?.cancel()
-    for (const { waiting } of Object.values(this.#lines)) {
-      for (const wake of waiting.keys()) wake()
-      waiting.clear()
+    for (const line of Object.values(this.#lines)) {
+      for (const request of line.waiting) {
+        line.remove(request)
+        request.wake()
+      }
     }
     for (const end of this.#resting) end()
   }
@@ -178,18 +214,17 @@ export class Pacer {
    */
   #start(kind: Try): void {
     const line = this.#lines[kind]
-    let [wake] = line.waiting.keys()
-    if (kind === 'retry' && line.isFailing) wake = mostHopeful(line.waiting)
+    let next = kind === 'retry' && line.isFailing ? mostHopeful(line.waiting) : line.turn()
     if (kind === 'first' && line.isFailing) {
       if (this.#isNewestNext && this.#newest !== null && line.waiting.has(this.#newest))
-        wake = this.#newest
+        next = this.#newest
       this.#isNewestNext = !this.#isNewestNext
     }
-    if (wake === undefined) return
-    line.waiting.delete(wake)
+    if (next === undefined) return
+    line.remove(next)
     line.running++
     this.#lastTry = kind
-    wake()
+    next.wake()
   }
 
   #goOnAt(at: number, now: number): void {
@@ -204,13 +239,10 @@ export class Pacer {
 }
 
 /** Of those that have failed least often, the one that came last. */
-function mostHopeful(waiting: Line['waiting']): (() => void) | undefined {
-  let best: (() => void) | undefined
-  let fewest = Infinity
-  for (const [wake, failures] of waiting) {
-    if (failures > fewest) continue
-    best = wake
-    fewest = failures
+function mostHopeful(waiting: Line['waiting']): Waiting | undefined {
+  let best: Waiting | undefined
+  for (const request of waiting) {
+    if (request.failures <= (best?.failures ?? Infinity)) best = request
   }
   return best
 }

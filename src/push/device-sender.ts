@@ -196,7 +196,7 @@ export class DeviceSender {
       await this.#attempts.get(line)
       const failures = this.#failing.get(device.id)?.failures ?? Number(hasFailed)
       const kind = failures > 0 ? 'retry' : 'first'
-      const enter = (): Promise<boolean> => pacer.enter(kind, signal, failures)
+      const enter = (): Promise<boolean> => pacer.enter(kind, signal, failures, open.notice.topic)
       if (!(await (places === null ? enter() : this.#enterBoth(open, pacer, kind, enter)))) break
       const leave = (): void => {
         pacer.leave(kind, 'unused')

@@ -27,3 +27,11 @@ test('a receiver that takes nothing for a minute is named once, with its oldest 
     { receiver: 'hooks', waiting: 3, since: now - 300_000, why: 'no answer' },
   ])
 })
+
+test('a hook that never fails is named when it is a minute behind', () => {
+  const status = [partition('hooks', [61, 1], '')]
+  const deps = { clock: { now: () => now }, owned: () => [{ status, replay: () => null }] }
+  expect(new WaitingDeliveries(deps as unknown as WaitingDeliveriesDeps).stalled()).toEqual([
+    { receiver: 'hooks', waiting: 2, since: now - 61_000, why: 'it takes them, but is behind' },
+  ])
+})

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest'
+import type { StoredMessage } from '../../src/chat/message-row.ts'
 import { HookReceiver } from '../../src/hooks/hook-receiver.ts'
 import { HttpSender } from '../../src/hooks/http-sender.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
@@ -141,5 +142,34 @@ test('Retry-After beside a 2xx pauses nothing', async () => {
   await time.advance(0)
   await time.advance(120_000)
   expect(await takenAt).toBe(0)
+  receiver.close()
+})
+
+test('long events that share a line of 128 kbit/s all arrive at the first try', async () => {
+  const time = new VirtualTime()
+  using post = vi.spyOn(HttpSender.prototype, 'post')
+  post.mockImplementation(async (_url, { body, withinMs }) => {
+    const needsMs = (16 * body.length) / 16
+    await new Promise<void>((over) => time.after(Math.min(needsMs, withinMs), over))
+    if (needsMs > withinMs) throw new Error('no answer')
+    return { status: 204, retryAfterMs: null, body: '' }
+  })
+  const lags: number[] = []
+  const metrics = { ...noMetrics, histogram: () => ({ observe: (s: number) => lags.push(s) }) }
+  const receiver = new HookReceiver(
+    { url: '', secret: 'whsec_AAAA' },
+    { clock: time, timers: time, random: seeded(1), logger: silentLogger, metrics, ask },
+  )
+  const failures: string[] = []
+  const errand = { isWanted: true, failed: (why: string) => failures.push(why) }
+  const stored = { seq: 1, ts: 1, from: '', head: null, content: `"${'x'.repeat(20_000)}"` }
+  for (let n = 0; n < 16; n++) {
+    const event = { kind: 'message', seq: 1, from: '' } as const
+    const message = async () => stored as unknown as StoredMessage
+    void receiver.take({ ...delivery(`long${n}`), at: time.now(), event, message }, errand)
+  }
+  await time.advance(30_000)
+  expect(failures).toEqual([])
+  expect(lags.map(Math.floor)).toEqual(Array(16).fill(20))
   receiver.close()
 })

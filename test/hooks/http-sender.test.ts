@@ -120,6 +120,16 @@ test('a request that ends every connection goes twice, however many are idle', a
   expect(befores.slice(4)).toEqual([1, 0])
 })
 
+test('a kept connection that stays silent takes the idle ones with it', async () => {
+  const sender = new HttpSender({ allowsPrivate: true, perHost: 4, inAll: 4 })
+  onTestFinished(() => sender.close())
+  const url = await serving((socket, before) => before === 0 && socket.write(created))
+  const post = (withinMs = 3_000) => sender.post(url, { headers: {}, body: '{}', withinMs })
+  await Promise.all([post(), post(), post(), post()])
+  await expect(post(50)).rejects.toThrow('no answer within 50 ms')
+  expect((await post()).status).toBe(201)
+})
+
 test('a request that a stop breaks off does not go again', async () => {
   const sender = new HttpSender({ allowsPrivate: true, perHost: 1, inAll: 1 })
   const url = await serving((socket, before) =>

@@ -48,6 +48,19 @@ test('a receiver that fails gets one request at a time, also when others were no
   expect(going()).toBe(6)
 })
 
+test('topics take turns: a chat does not wait for all notices of a large group', async () => {
+  const { pacer, wait } = paced(1)
+  const order: string[] = []
+  for (const name of ['g1', 'g2', 'g3', 'g4', 'g5', 'a1', 'a2', 'b1']) {
+    void pacer.enter('first', undefined, 0, name[0]).then(() => {
+      order.push(name)
+      pacer.leave('first', 'accepted')
+    })
+  }
+  await wait(0)
+  expect(order.join(' ')).toBe('g1 g2 a1 b1 g3 a2 g4 g5')
+})
+
 test('requests that fail together are one failure: the pause is short', async () => {
   const { pacer, going, enter, wait } = paced(16)
   for (let i = 0; i < 17; i++) enter()

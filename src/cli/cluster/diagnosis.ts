@@ -123,7 +123,7 @@ function upkeep(found: readonly Found[], heard: readonly Facts[], now: number): 
     ...unusedFiles(found),
     finding('your programs', 'care', found, ({ status }) => stalled(status, now), {
       good: 'hooks and push take what happens, if there are any',
-      cure: 'start the program, or correct its URL: flotilla hooks has the details; events are kept for a while',
+      cure: 'start the program, correct its URL, or let it answer sooner: flotilla hooks has the details; events are kept for a while',
     }),
     finding('files', 'care', found, ({ status }) => fewFiles(status), {
       good: `each node has room for ${Math.min(...found.map(({ status }) => status.shares.connections))} clients or more`,

@@ -1,0 +1,33 @@
+import { once } from 'node:events'
+import { Agent, createServer } from 'node:http'
+import { connect } from 'node:net'
+import type { AddressInfo } from 'node:net'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { HttpSender } from '../../src/hooks/http-sender.ts'
+
+test.for([
+  [500, 400, 400, '201'],
+  [500, 400, 600, 'no answer'],
+  [500, 600, 0, 'no answer'],
+  [3_000, 2_900, 2_000, '201'],
+  [3_000, 2_900, 2_200, 'no answer'],
+] as const)(
+  'within %i ms, connecting takes %i and the answer %i: %s',
+  async ([withinMs, connectMs, answerMs, outcome]) => {
+    const server = createServer((_, response) => {
+      vi.advanceTimersByTime(answerMs)
+      response.writeHead(201).end()
+    })
+    const sender = new HttpSender({ allowsPrivate: true, perHost: 1, inAll: 1 })
+    onTestFinished(() => void (vi.useRealTimers(), sender.close(), server.close()))
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const { port } = server.address() as AddressInfo
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
+    using far = vi.spyOn(Agent.prototype, 'createConnection')
+    far.mockImplementation(() =>
+      connect(port, '127.0.0.1').once('connect', () => vi.advanceTimersByTime(connectMs)),
+    )
+    const posted = sender.post(`http://127.0.0.1:${port}/`, { headers: {}, body: '{}', withinMs })
+    expect(await posted.then(({ status }) => String(status), String)).toContain(outcome)
+  },
+)
