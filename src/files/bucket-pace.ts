@@ -5,6 +5,9 @@ const postSteps = 30
 /** Largest answer that is no object, such as a page of a list or an error, bytes. Above: the request has failed. */
 const maxTextBytes = 16 * 1024 * 1024
 
+/** Longest time that a request gains for what it has sent, ms. */
+const maxDrainMs = 180_000
+
 export const tooLong = 'the answer is too long'
 
 /** A bucket takes nothing, or gives too little. */
@@ -61,10 +64,41 @@ export function watched(answer: Response, bounds: BodyBounds, request: AbortCont
   return new Response(body, { status: answer.status, headers: answer.headers })
 }
 
-/** The same request. If its body is large, `moved` is called whenever the line has room for another piece of it. */
-export function sentInSteps(init: RequestInit, moved: () => void): RequestInit {
-  const { body: whole } = init
-  if (!(whole instanceof Uint8Array) || whole.length <= stepBytes) return init
+/**
+ * The requests with large bodies that share the line to a bucket. Buffers on the way take megabytes at once, and nobody sees them
+ * drain. So the more a request has handed over, and the more others have sent beside it, the longer it may be silent.
+ */
+export class SharedLine {
+  /** For each, how many there were at most in its time. */
+  readonly #sending = new Set<{ crowd: number }>()
+  readonly #answerMs: number
+  readonly #byteMs: number
+
+  constructor(patience: { readonly answerMs: number; readonly byteMs: number }) {
+    this.#answerMs = patience.answerMs
+    this.#byteMs = patience.byteMs
+  }
+
+  /** Resolves when the answer begins. Throws {@link Silent} if that, or room for the next piece, comes too late. */
+  async fetch(input: Parameters<typeof fetch>[0], init: RequestInit): Promise<Response> {
+    const { body } = init
+    if (!(body instanceof Uint8Array) || body.length <= stepBytes)
+      return unlessSilent(() => fetch(input, init), this.#answerMs)
+    const own = { crowd: 0, handed: 0 }
+    this.#sending.add(own)
+    for (const each of this.#sending) each.crowd = Math.max(each.crowd, this.#sending.size)
+    const send = (moved: () => void): Promise<Response> =>
+      fetch(
+        input,
+        sentInSteps(init, body, () => ((own.handed += stepBytes), moved())),
+      )
+    const drainMs = (): number => Math.min(maxDrainMs, own.handed * own.crowd * this.#byteMs)
+    return unlessSilent(send, this.#answerMs, drainMs).finally(() => this.#sending.delete(own))
+  }
+}
+
+/** The same request. `moved` is called whenever the line has room for another piece of its body. */
+function sentInSteps(init: RequestInit, whole: Uint8Array, moved: () => void): RequestInit {
   let at = 0
   const pull = (body: ReadableStreamDefaultController): void => {
     moved()
@@ -76,19 +110,25 @@ export function sentInSteps(init: RequestInit, moved: () => void): RequestInit {
   return { ...init, headers, body: new ReadableStream({ pull }), duplex: 'half' }
 }
 
-/** Throws {@link Silent} if `work` neither ends nor calls `moved` for so long. */
-export async function unlessSilent<T>(
+/** Throws {@link Silent} if `work` neither ends nor calls `moved` for `ms`, and then for `moreMs`, which may grow meanwhile. */
+async function unlessSilent<T>(
   work: (moved: () => void) => Promise<T>,
   ms: number,
+  moreMs = (): number => 0,
 ): Promise<T> {
   let timer: NodeJS.Timeout | undefined
+  let movedAt = performance.now()
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Silent(`no answer within ${ms} ms`)), ms)
+    const look = (): void => {
+      const leftMs = movedAt + ms + moreMs() - performance.now()
+      if (leftMs > 0) timer = setTimeout(look, leftMs)
+      else reject(new Silent(`no answer within ${ms} ms`))
+    }
+    timer = setTimeout(look, ms)
   })
   try {
-    return await Promise.race([work(() => timer?.refresh()), late])
+    return await Promise.race([work(() => (movedAt = performance.now())), late])
   } finally {
     clearTimeout(timer)
-    timer = undefined
   }
 }

@@ -5,7 +5,7 @@ import type { S3mini } from 's3mini'
 import { readSettingsFile } from '../config/settings-file.ts'
 import { tlsCureFor } from '../config/tls-cure.ts'
 import { shownUrl, withoutPassword } from '../config/url-password.ts'
-import { boundsOf, sentInSteps, unlessSilent, Silent, tooLong, watched } from './bucket-pace.ts'
+import { boundsOf, SharedLine, Silent, tooLong, watched } from './bucket-pace.ts'
 import { clientOf, rootsOf } from './s3-client.ts'
 import type { Root } from './s3-client.ts'
 
@@ -55,13 +55,13 @@ export class BucketFailed extends Error {
 export interface BucketPatience {
   /** Until it begins to answer, and then for each `stepBytes` of the answer. */
   readonly answerMs: number
-  /** More for each byte that it is sent. That time begins anew whenever the line takes a piece. */
+  /** More for each byte that may still be on the line: see {@link SharedLine}. */
   readonly byteMs: number
   /** Servers refuse requests now and then, and restart: each is sent again after these pauses. */
   readonly pausesMs: readonly number[]
 }
 
-const patience: BucketPatience = { answerMs: 20_000, byteMs: 0.01, pausesMs: [300, 1_500] }
+const patience: BucketPatience = { answerMs: 20_000, byteMs: 0.04, pausesMs: [300, 1_500] }
 
 /** Largest object that is read into memory, bytes. No part of a backup is larger. Above: likewise. */
 const maxWholeBytes = 1024 ** 3
@@ -71,6 +71,7 @@ export class Bucket {
   readonly #settings: S3Settings
   readonly #patience: BucketPatience
   readonly #client: S3mini
+  readonly #line: SharedLine
   /** Where the bucket may end in the endpoint. Once a list has been given, only that one is left. */
   #roots: readonly Root[]
   /** Why the last request failed; empty: it did not. */
@@ -79,6 +80,7 @@ export class Bucket {
   constructor(settings: S3Settings, its = patience) {
     this.#settings = settings
     this.#patience = its
+    this.#line = new SharedLine(its)
     this.#client = clientOf(settings, (input, init) => this.#fetch(input, init))
     this.#roots = rootsOf(settings.endpoint)
   }
@@ -125,7 +127,12 @@ export class Bucket {
     return this.#ifThere(() => this.#client.getObjectRaw(key, false, from, to), maxWholeBytes)
   }
 
-  async #ifThere(get: () => Promise<Response>, maxBytes: number): Promise<Buffer | null> {
+  /** If the connection breaks in the middle of the object, it is asked for once more. */
+  async #ifThere(
+    get: () => Promise<Response>,
+    maxBytes: number,
+    isFirst = true,
+  ): Promise<Buffer | null> {
     const answer = await this.#tried(async () => {
       try {
         return await get()
@@ -137,10 +144,16 @@ export class Bucket {
     if (answer === null) return null
     const chunks: Uint8Array[] = []
     let bytes = 0
-    for await (const chunk of this.#bodyOf(answer)) {
-      if ((bytes += chunk.length) > maxBytes) throw this.#failed(tooLong)
-      chunks.push(chunk)
+    try {
+      for await (const chunk of this.#bodyOf(answer)) {
+        if ((bytes += chunk.length) > maxBytes) break
+        chunks.push(chunk)
+      }
+    } catch (error) {
+      if (!isFirst) throw error
+      return this.#ifThere(get, maxBytes, false)
     }
+    if (bytes > maxBytes) throw this.#failed(tooLong)
     return Buffer.concat(chunks)
   }
 
@@ -222,26 +235,24 @@ export class Bucket {
 
   /**
    * Bodies are buffers and texts, so they can be sent again. A redirect is not followed: whatever page it leads to would pass for
-   * the object, or for the word that it is stored.
+   * the object, or for the word that it is stored. Silence may be that of one connection, so it gets a second try. But not a
+   * POST: the bucket may be putting parts together.
    */
   async #fetch(input: Parameters<typeof fetch>[0], init: RequestInit = {}): Promise<Response> {
-    const { answerMs, byteMs, pausesMs } = this.#patience
-    const bytes = init.body instanceof Uint8Array ? init.body.length : 0
+    const { answerMs, pausesMs } = this.#patience
+    let silences = init.method === 'POST' ? 0 : 1
     for (const pauseMs of [...pausesMs, null]) {
       const given = new AbortController()
       try {
         const whole = { ...init, redirect: 'manual', signal: given.signal } as const
-        const answer = await unlessSilent(
-          (moved) => fetch(input, sentInSteps(whole, moved)),
-          answerMs + bytes * byteMs,
-        )
+        const answer = await this.#line.fetch(input, whole)
         if (answer.status < 500 || pauseMs === null) {
           return watched(answer, boundsOf(answer, init, answerMs), given)
         }
         await answer.body?.cancel()
       } catch (error) {
         given.abort()
-        if (pauseMs === null || error instanceof Silent) throw error
+        if (pauseMs === null || (error instanceof Silent && silences-- === 0)) throw error
       }
       await pause(pauseMs)
     }

@@ -15,6 +15,8 @@ export interface Upload {
   readonly path: string
   readonly reader: CopyReader
   readonly type: string
+  /** Who has uploaded it. Missing: nobody who is logged in. */
+  readonly by?: string | undefined
   /** What `begin` returned, if the content was written there, too. */
   readonly early?: EarlyCopies | null
   /** Who shall have it, instead of the keepers. */

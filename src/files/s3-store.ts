@@ -1,4 +1,5 @@
 import type { EntityRequest, EntityResponse, FileFacts } from '../chat/ask.ts'
+import { FairPlaces } from '../edge/fair-places.ts'
 import type { FileId } from '../ids/file-id.ts'
 import { parseFileUrl } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -9,11 +10,10 @@ import type { CopyReader } from './copy-reader.ts'
 import { FileUnavailable } from './file-store.ts'
 import type { FileStore, Upload } from './file-store.ts'
 import { ifIntact } from './intact.ts'
-import { Places } from './places.ts'
 
 /** Files are sent in parts of this size, bytes; so much of each upload is in memory. S3 wants 5 MiB at least. */
 const partBytes = 8 * 1024 * 1024
-/** Files that are on their way to the bucket at the same time. Above: they wait on this disk. */
+/** Files that are on their way to the bucket at the same time. One user has half of them at most. Above: they wait on this disk. */
 const atOnce = 16
 /** Listing a bucket costs money. Objects that nobody knows, which broken uploads leave, are looked for this often, ms. */
 const listEveryMs = 6 * 3_600_000
@@ -63,7 +63,7 @@ export class S3Store implements FileStore {
   readonly #deps: S3StoreDeps
   readonly #bucket: Bucket
   readonly #failed: Counter
-  readonly #sending = new Places(atOnce)
+  readonly #sending = new FairPlaces({ inAll: atOnce, forOne: atOnce })
   /** Why this cluster may not use the bucket; empty: it may, as far as is known. */
   #refusal = ''
   /** Null: it is not certain yet. */
@@ -100,15 +100,12 @@ export class S3Store implements FileStore {
     return null
   }
 
-  async keep(file: FileId, { reader, type }: Upload): Promise<boolean> {
+  async keep(file: FileId, { reader, type, by = '' }: Upload): Promise<boolean> {
     const key = this.#keyOf(file)
     try {
       await this.#own()
-      await this.#sending.run(async () =>
-        reader.foot.size > partBytes
-          ? this.#bucket.putParts(key, partsOf(reader), type)
-          : this.#bucket.put(key, await wholeOf(reader), type),
-      )
+      await this.#sending.enter(by, new AbortController().signal)
+      await this.#send(key, reader, type).finally(() => this.#sending.leave(by))
       return true
     } catch (error) {
       this.#failed.add()
@@ -117,6 +114,11 @@ export class S3Store implements FileStore {
     } finally {
       await reader.close()
     }
+  }
+
+  async #send(key: string, reader: CopyReader, type: string): Promise<void> {
+    if (reader.foot.size > partBytes) await this.#bucket.putParts(key, partsOf(reader), type)
+    else await this.#bucket.put(key, await wholeOf(reader), type)
   }
 
   keepersOf(): readonly [] {

@@ -280,7 +280,7 @@ export class Uploads {
     if (refused !== null) return refused
     this.#deps.copies.disk.uploaded()
     const keepers = store.keepersOf(file)
-    const isKept = await store.keep(file, { path: writer.path, reader, type, early })
+    const isKept = await store.keep(file, { path: writer.path, reader, type, early, by: who?.uid })
     // Owners up to 0.3.31 let an erasure of the user pass over a file that is still coming.
     const revoked = isKept ? await this.#revoked(who) : 'no-owner'
     if (revoked !== null || said.isCancelled?.() === true) {

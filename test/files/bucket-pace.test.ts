@@ -5,13 +5,20 @@ import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Bucket } from '../../src/files/bucket.ts'
+import type { CopyReader } from '../../src/files/copy-reader.ts'
+import { fileIdFromBytes } from '../../src/ids/file-id.ts'
+import { until } from '../e2e/cluster.ts'
+import { closeServers, emptyOf, serverOf, storeOf, takes } from './bucket-server.ts'
+import type { Answer } from './bucket-server.ts'
+
+const keys = { accessKeyId: 'a', secretAccessKey: 'b' }
 
 test.for([
   ['is stored', Infinity, 'stored'],
   ['is given up if the line stops', 1_000_000, 'silent'],
 ] as const)('a part that goes out at 7.5 kB/s %s', async ([, stopsAt, outcome]) => {
   onTestFinished(() => void (vi.useRealTimers(), vi.unstubAllGlobals()))
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
   vi.stubGlobal('fetch', async (_url: string, { body }: RequestInit) => {
     let bytes = 0
     for await (const piece of new Response(body).body as AsyncIterable<Uint8Array>) {
@@ -23,6 +30,72 @@ test.for([
   const bucket = new Bucket({ endpoint: 'http://s3/files', accessKeyId: 'a', secretAccessKey: 'b' })
   const put = bucket.put('a', Buffer.alloc(4 * 1024 * 1024), 'a/b')
   expect(await put.then(() => 'stored', String)).toContain(outcome)
+})
+
+test.for([
+  [16, 52_000, 'stored'],
+  [1, 52_000, 'silent'],
+  [16, 201_000, 'silent'],
+] as const)(
+  '%i files vanish in buffers at once, and the answers come after %i ms: %s',
+  async ([count, answerMs, outcome]) => {
+    onTestFinished(() => void (vi.useRealTimers(), vi.unstubAllGlobals()))
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
+    let taken = 0
+    vi.stubGlobal('fetch', async (_url: string, { body }: RequestInit) => {
+      await new Response(body).arrayBuffer()
+      const answered = new Promise((over) => setTimeout(over, answerMs))
+      if (++taken === count) void vi.advanceTimersByTimeAsync(answerMs)
+      await answered
+      return new Response(null, { headers: { etag: '"e"' } })
+    })
+    const patience = { answerMs: 20_000, byteMs: 0.04, pausesMs: [] }
+    const bucket = new Bucket({ endpoint: 'http://s3/files', ...keys }, patience)
+    const puts = Array.from({ length: count }, () => bucket.put('a', Buffer.alloc(400_000), 'a/b'))
+    const ends = await Promise.all(puts.map((put) => put.then(() => 'stored', String)))
+    expect(ends).toEqual(Array(count).fill(expect.stringContaining(outcome)))
+  },
+)
+
+const whole: Answer = (_, response) => response.end('whole')
+
+test.for<[string, Answer]>([
+  ['stays silent', () => undefined],
+  ['stalls', (_, response) => response.writeHead(200, { 'content-length': 5 }).write('wh')],
+  [
+    'breaks',
+    ({ socket }, response) =>
+      response.writeHead(200, { 'content-length': 5 }).write('wh', () => socket.end()),
+  ],
+])('one connection that %s does not end a restore', async ([, fault]) => {
+  onTestFinished(closeServers)
+  const endpoint = await serverOf(fault, whole)
+  const bucket = new Bucket({ endpoint, ...keys }, { answerMs: 1_000, byteMs: 0, pausesMs: [1] })
+  expect(String(await bucket.readWhole('a'))).toBe('whole')
+})
+
+test("P10: one user's uploads to a slow bucket hold up nobody else's", async () => {
+  onTestFinished(closeServers)
+  const held: (() => void)[] = []
+  let isSlow = true
+  const endpoint = await serverOf((request, response) => {
+    if (request.method === 'GET') emptyOf(() => 'us')(request, response)
+    else if (isSlow && request.headers['content-type'] === 'of/mallory')
+      held.push(() => takes(request, response))
+    else takes(request, response)
+  })
+  const store = storeOf({ endpoint, ...keys })
+  const reader = { foot: { size: 1 }, read: () => [Buffer.from('x')], close: () => {} }
+  const keep = (by: string): Promise<boolean> => {
+    const upload = { path: '', reader: reader as unknown as CopyReader, type: `of/${by}`, by }
+    return store.keep(fileIdFromBytes(randomBytes(16)), upload)
+  }
+  const many = Array.from({ length: 20 }, () => keep('mallory'))
+  await until('the first uploads', () => held.length >= 8)
+  expect(await keep('alice')).toBe(true)
+  isSlow = false
+  for (const answer of held) answer()
+  expect(await Promise.all(many)).not.toContain(false)
 })
 
 test('a large object comes whole and with its length, also at the second try', async () => {
