@@ -22,8 +22,8 @@ import { failed, kimResultOf, loginStatusOf } from './results.ts'
 import type { KimClientDeps, KimResult } from './results.ts'
 import { accountIn } from './tokens.ts'
 
-/** Entries of one page of an offline index, and numbers in one request for contents. */
-const maxIndexes = 2_000
+/** Entries of a page of an index, about 25 kB: the web SDK gives up a page that is slow. Numbers in one request for contents. */
+const maxIndexes = 500
 const maxContents = 200
 /** What a client has to ask for the next page of its index, ms. Above: it is closed, because live messages wait meanwhile. */
 const nextPageMs = 30_000

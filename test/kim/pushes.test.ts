@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { BacklogMemory } from '../../src/kim/backlog.ts'
-import { bodies, encodeBody } from '../../src/kim/bodies.ts'
+import { bodies, decodeBody, encodeBody } from '../../src/kim/bodies.ts'
 import { KimHistory } from '../../src/kim/history.ts'
 import { KimClient } from '../../src/kim/kim-client.ts'
 import { readPacket, statuses, writePacket } from '../../src/kim/packets.ts'
@@ -195,6 +195,27 @@ test.for([true, false])(
     expect([sent.length, closed]).toEqual(pages ? [1, []] : [0, [1013]])
   },
 )
+
+test('a long index comes whole, in pages that a line of 128 kbit/s brings in two seconds', async () => {
+  const { kim, answers } = await loggedIn()
+  const found = Array.from({ length: 1_200 }, (_, n) => {
+    const [topic, from, ts] = ['grpAbcDefGhiJk', 'usrAAAAAAAAAAI', '2026-01-01T00:00:00Z']
+    return { id: 2n ** 52n + BigInt(n), seq: n + 1, topic, from, ts }
+  })
+  using later = vi.spyOn(KimHistory.prototype, 'later')
+  later.mockResolvedValue(found)
+  const ids: bigint[] = []
+  for (let pages = 1, had = -1; ids.length > had; pages++) {
+    had = ids.length
+    const body = encodeBody(bodies.ack, { messageId: ids.at(-1) ?? 0n })
+    kim.heard(writePacket({ command: 'chat.offline.index' }, body))
+    await eventually(() => answers.length > pages)
+    expect(answers[pages]!.length).toBeLessThan(32_000)
+    const page = decodeBody(bodies.indexes, (readPacket(answers[pages]!) as { body: Buffer }).body)
+    ids.push(...page!.indexes.map(({ messageId }) => messageId))
+  }
+  expect(ids).toEqual(found.map(({ id }) => id))
+})
 
 test('a ping gets its pong, and other basic packets are skipped', async () => {
   const { kim, sent, closed } = await loggedIn()
