@@ -250,7 +250,7 @@ tests:
           - exp_labels: { severity: warning, node: n2 }
             exp_annotations:
               summary: The hook takes the events of n2 more than five minutes late
-              cure: The events of one topic come one after the other. Let the program answer first and work afterwards, or move it nearer.
+              cure: The events of one topic come one after the other. Let the program answer first and work afterwards, or move it nearer. A long `flotilla hooks replay` looks the same.
       - { eval_time: 9m, alertname: FlotillaHookFails }
       - { eval_time: 9m, alertname: FlotillaEventsLost }
       - eval_time: 12m

@@ -197,7 +197,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'The hook takes the events of {{ $labels.node }} more than five minutes late'
-          cure: The events of one topic come one after the other. Let the program answer first and work afterwards, or move it nearer.
+          cure: The events of one topic come one after the other. Let the program answer first and work afterwards, or move it nearer. A long `flotilla hooks replay` looks the same.
       - alert: FlotillaHookUndecided
         expr: rate(flotilla_hooks_undecided_total[5m]) > 0
         for: 10m

@@ -13,7 +13,7 @@ import { refusalOf, refusalOfUnanswered } from './admin-refusals.ts'
 const shortAbsenceMs = 60_000
 
 /** Said of a hook that is behind, although no try has failed. */
-const tooSlow = 'it takes them, but is behind'
+const tooSlow = 'no try has failed; it is slow, or takes a replay'
 
 /** What hooks and push have not taken yet, of the partitions that one node owns. */
 export interface DeliveriesReport {

@@ -5,7 +5,7 @@ const postSteps = 30
 /** Largest answer that is no object, such as a page of a list or an error, bytes. Above: the request has failed. */
 const maxTextBytes = 16 * 1024 * 1024
 
-/** Longest time that a request gains for what it has sent, ms. */
+/** Longest time that the two tries of a request gain together for what they have sent, ms. */
 const maxDrainMs = 180_000
 
 export const tooLong = 'the answer is too long'
@@ -23,11 +23,7 @@ interface BodyBounds {
 }
 
 /** Whoever asks for an object knows how long that may be. */
-export function boundsOf(
-  { ok, url }: Response,
-  { method }: RequestInit,
-  answerMs: number,
-): BodyBounds {
+function boundsOf({ ok, url }: Response, { method }: RequestInit, answerMs: number): BodyBounds {
   const isObject = ok && method === 'GET' && new URL(url).search === ''
   return {
     pieceMs: answerMs,
@@ -40,7 +36,7 @@ export function boundsOf(
  * The same answer, whose body fails if it stalls, drips or is too long, whoever reads it. The time runs only while somebody
  * waits for a piece, so a slow reader does no harm.
  */
-export function watched(answer: Response, bounds: BodyBounds, request: AbortController): Response {
+function watched(answer: Response, bounds: BodyBounds, request: AbortController): Response {
   if (answer.body === null) return answer
   const pieces: ReadableStreamDefaultReader<Uint8Array> = answer.body.getReader()
   let bytes = 0
@@ -64,12 +60,14 @@ export function watched(answer: Response, bounds: BodyBounds, request: AbortCont
   return new Response(body, { status: answer.status, headers: answer.headers })
 }
 
+type Input = Parameters<typeof fetch>[0]
+
 /**
- * The requests with large bodies that share the line to a bucket. Buffers on the way take megabytes at once, and nobody sees them
- * drain. So the more a request has handed over, and the more others have sent beside it, the longer it may be silent.
+ * The line to a bucket. Buffers on the way take megabytes at once, and nobody sees them drain. So the more a request has handed
+ * over, and the more others have sent beside it, the longer it may be silent, provided that the bucket answers a probe.
  */
 export class SharedLine {
-  /** For each, how many there were at most in its time. */
+  /** Requests with large bodies. For each, how many there were at most in its time. */
   readonly #sending = new Set<{ crowd: number }>()
   readonly #answerMs: number
   readonly #byteMs: number
@@ -79,8 +77,29 @@ export class SharedLine {
     this.#byteMs = patience.byteMs
   }
 
-  /** Resolves when the answer begins. Throws {@link Silent} if that, or room for the next piece, comes too late. */
-  async fetch(input: Parameters<typeof fetch>[0], init: RequestInit): Promise<Response> {
+  /**
+   * Resolves when the answer begins, which is then {@link watched}. Throws {@link Silent} if that, or room for the next piece, comes
+   * too late. Silence may be that of one connection, so it gets a second try. But not a POST: the bucket may be putting parts together.
+   */
+  async fetch(input: Input, init: RequestInit): Promise<Response> {
+    const left = { tries: init.method === 'POST' ? 1 : 2, drainMs: maxDrainMs }
+    for (;;) {
+      const given = new AbortController()
+      try {
+        const answer = await this.#try(input, { ...init, signal: given.signal }, left)
+        return watched(answer, boundsOf(answer, init, this.#answerMs), given)
+      } catch (error) {
+        given.abort()
+        if (!(error instanceof Silent) || --left.tries <= 0) throw error
+      }
+    }
+  }
+
+  async #try(
+    input: Input,
+    init: RequestInit,
+    left: { tries: number; drainMs: number },
+  ): Promise<Response> {
     const { body } = init
     if (!(body instanceof Uint8Array) || body.length <= stepBytes)
       return unlessSilent(() => fetch(input, init), this.#answerMs)
@@ -92,8 +111,29 @@ export class SharedLine {
         input,
         sentInSteps(init, body, () => ((own.handed += stepBytes), moved())),
       )
-    const drainMs = (): number => Math.min(maxDrainMs, own.handed * own.crowd * this.#byteMs)
-    return unlessSilent(send, this.#answerMs, drainMs).finally(() => this.#sending.delete(own))
+    const drainMs = (): number => Math.min(left.drainMs, own.handed * own.crowd * this.#byteMs)
+    const moreMs = async (): Promise<number> => {
+      if (drainMs() === 0 || (await this.#answers(input))) return drainMs()
+      left.tries = 0
+      return 0
+    }
+    try {
+      return await unlessSilent(send, this.#answerMs, moreMs)
+    } finally {
+      left.drainMs -= drainMs()
+      this.#sending.delete(own)
+    }
+  }
+
+  /** Any answer counts, so the probe needs no signature. */
+  async #answers(input: Input): Promise<boolean> {
+    const over = new AbortController()
+    const init = { method: 'HEAD', redirect: 'manual', signal: over.signal } as const
+    const [probe] = await Promise.allSettled([
+      unlessSilent(() => fetch(input, init), this.#answerMs),
+    ])
+    over.abort()
+    return probe.status === 'fulfilled'
   }
 }
 
@@ -110,25 +150,29 @@ function sentInSteps(init: RequestInit, whole: Uint8Array, moved: () => void): R
   return { ...init, headers, body: new ReadableStream({ pull }), duplex: 'half' }
 }
 
-/** Throws {@link Silent} if `work` neither ends nor calls `moved` for `ms`, and then for `moreMs`, which may grow meanwhile. */
+/** Throws {@link Silent} if `work` neither ends nor calls `moved` for `ms`, and then for `moreMs`, which is asked each `ms`. */
 async function unlessSilent<T>(
   work: (moved: () => void) => Promise<T>,
   ms: number,
-  moreMs = (): number => 0,
+  moreMs = async (): Promise<number> => 0,
 ): Promise<T> {
   let timer: NodeJS.Timeout | undefined
   let movedAt = performance.now()
+  let isOver = false
+  const silentMs = (): number => performance.now() - movedAt
   const late = new Promise<never>((_, reject) => {
-    const look = (): void => {
-      const leftMs = movedAt + ms + moreMs() - performance.now()
-      if (leftMs > 0) timer = setTimeout(look, leftMs)
-      else reject(new Silent(`no answer within ${ms} ms`))
+    const look = async (): Promise<void> => {
+      const allowedMs = silentMs() < ms ? ms : ms + (await moreMs())
+      const leftMs = allowedMs - silentMs()
+      if (leftMs <= 0) reject(new Silent(`no answer within ${ms} ms`))
+      else if (!isOver) timer = setTimeout(() => void look(), Math.min(leftMs, ms))
     }
-    timer = setTimeout(look, ms)
+    timer = setTimeout(() => void look(), ms)
   })
   try {
     return await Promise.race([work(() => (movedAt = performance.now())), late])
   } finally {
+    isOver = true
     clearTimeout(timer)
   }
 }

@@ -5,7 +5,7 @@ import type { S3mini } from 's3mini'
 import { readSettingsFile } from '../config/settings-file.ts'
 import { tlsCureFor } from '../config/tls-cure.ts'
 import { shownUrl, withoutPassword } from '../config/url-password.ts'
-import { boundsOf, SharedLine, Silent, tooLong, watched } from './bucket-pace.ts'
+import { SharedLine, Silent, tooLong } from './bucket-pace.ts'
 import { clientOf, rootsOf } from './s3-client.ts'
 import type { Root } from './s3-client.ts'
 
@@ -189,7 +189,9 @@ export class Bucket {
         const page = new Request(input).url
         if (pages.has(page)) throw new Error(pageRepeats)
         pages.add(page)
-        return onlyList(await this.#fetch(input, init))
+        const answer = await this.#fetch(input, init)
+        // The connection may break in the middle of a page.
+        return onlyList(answer).catch(async () => onlyList(await this.#fetch(input, init)))
       })
       const objects = await client.listObjects('/', folder + prefix).catch((error: unknown) => {
         if (!(error instanceof S3ServiceError)) throw error
@@ -235,24 +237,16 @@ export class Bucket {
 
   /**
    * Bodies are buffers and texts, so they can be sent again. A redirect is not followed: whatever page it leads to would pass for
-   * the object, or for the word that it is stored. Silence may be that of one connection, so it gets a second try. But not a
-   * POST: the bucket may be putting parts together.
+   * the object, or for the word that it is stored.
    */
   async #fetch(input: Parameters<typeof fetch>[0], init: RequestInit = {}): Promise<Response> {
-    const { answerMs, pausesMs } = this.#patience
-    let silences = init.method === 'POST' ? 0 : 1
-    for (const pauseMs of [...pausesMs, null]) {
-      const given = new AbortController()
+    for (const pauseMs of [...this.#patience.pausesMs, null]) {
       try {
-        const whole = { ...init, redirect: 'manual', signal: given.signal } as const
-        const answer = await this.#line.fetch(input, whole)
-        if (answer.status < 500 || pauseMs === null) {
-          return watched(answer, boundsOf(answer, init, answerMs), given)
-        }
+        const answer = await this.#line.fetch(input, { ...init, redirect: 'manual' })
+        if (answer.status < 500 || pauseMs === null) return answer
         await answer.body?.cancel()
       } catch (error) {
-        given.abort()
-        if (pauseMs === null || (error instanceof Silent && silences-- === 0)) throw error
+        if (pauseMs === null || error instanceof Silent) throw error
       }
       await pause(pauseMs)
     }

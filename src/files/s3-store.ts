@@ -13,7 +13,7 @@ import { ifIntact } from './intact.ts'
 
 /** Files are sent in parts of this size, bytes; so much of each upload is in memory. S3 wants 5 MiB at least. */
 const partBytes = 8 * 1024 * 1024
-/** Files that are on their way to the bucket at the same time. One user has half of them at most. Above: they wait on this disk. */
+/** Files that are on their way to the bucket at the same time. One user has about half of them at most. Above: they wait on this disk. */
 const atOnce = 16
 /** Listing a bucket costs money. Objects that nobody knows, which broken uploads leave, are looked for this often, ms. */
 const listEveryMs = 6 * 3_600_000

@@ -4,6 +4,7 @@ import type { EventDelivery, Errand, Loss, Receiver } from '../partition/receive
 import type { Counter, Histogram, Logger, Metrics, Random, Timers } from '../ports.ts'
 import { eventBody, groupOf, lossBody } from './event-body.ts'
 import { HttpSender, isRefusing } from './http-sender.ts'
+import type { HttpAnswer, PostOptions } from './http-sender.ts'
 import { LateMessages } from './late-messages.ts'
 import type { LateMessagesDeps } from './late-messages.ts'
 import { Pacer } from './pacer.ts'
@@ -16,7 +17,8 @@ import { signedHeaders } from './signature.ts'
 const atOnce = 16
 /** A hook that does not answer for this long has not accepted the event, ms. */
 const answerMs = 15_000
-/** It has a ms more for each byte of the event, up to so many: {@link atOnce} requests may share a line of 128 kbit/s. */
+/** It gets the time on top that the event needs on a line of so many bytes a ms (128 kbit/s), up to so many ms. */
+const slowLine = 16
 const maxSendingMs = 300_000
 /** An event is given up when the hook has refused it so often, while it accepted others. */
 const maxRefusals = 10
@@ -50,6 +52,8 @@ export class HookReceiver implements Receiver {
   readonly #sender = new HttpSender({ allowsPrivate: true, perHost: atOnce, inAll: atOnce })
   readonly #pacer: Pacer
   readonly #late: LateMessages
+  /** Requests under way, each with the most bytes that shared the line in its time. */
+  readonly #sending = new Set<{ readonly bytes: number; shared: number }>()
   readonly #sent: Counter
   readonly #failed: Counter
   readonly #lag: Histogram
@@ -142,8 +146,7 @@ export class HookReceiver implements Receiver {
     const { url, headers = {} } = this.#settings
     const signed = signedHeaders(secretsOf(this.#settings), id, this.#deps.clock.now(), body)
     try {
-      const options = { headers: { ...headers, ...signed }, body, withinMs: patienceFor(body) }
-      const { status, retryAfterMs } = await this.#sender.post(url, options)
+      const { status, retryAfterMs } = await this.#post(url, { ...headers, ...signed }, body)
       if (status >= 200 && status < 300) {
         this.#pacer.leave(kind, 'accepted')
         this.#sent.add()
@@ -157,6 +160,18 @@ export class HookReceiver implements Receiver {
       this.#pacer.leave(kind, 'failed')
       return this.#failure(asError(error).message, false)
     }
+  }
+
+  #post(url: string, headers: PostOptions['headers'], body: string): Promise<HttpAnswer> {
+    const own = { bytes: Buffer.byteLength(body), shared: 0 }
+    const all = [...this.#sending.add(own)]
+    const bytes = all.reduce((sum, it) => sum + it.bytes, 0)
+    for (const it of all) it.shared = Math.max(it.shared, bytes)
+    // Connections share a line evenly, so a short event does not wait for the long ones.
+    const moreMs = (): number =>
+      Math.min(maxSendingMs, Math.min(own.shared, own.bytes * atOnce) / slowLine)
+    const posted = this.#sender.post(url, { headers, body, withinMs: answerMs, moreMs })
+    return posted.finally(() => this.#sending.delete(own))
   }
 
   #failure(why: string, isRefusal: boolean): Attempt {
@@ -174,11 +189,6 @@ export class HookReceiver implements Receiver {
     if (why === null) this.#deps.logger.info({}, 'the hook accepts events again')
     else this.#deps.logger.warn({ why }, 'the hook does not accept events: they are kept for it')
   }
-}
-
-/** How long the hook may take for a request with this body, ms. */
-function patienceFor(body: string): number {
-  return answerMs + Math.min(maxSendingMs, Buffer.byteLength(body))
 }
 
 /** Null: it is not wanted any more. A topic may take seconds to answer, and then the next owner may have sent later events. */

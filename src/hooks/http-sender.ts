@@ -34,29 +34,35 @@ export interface PostOptions {
   readonly body: string | Buffer
   /** The whole request may take this long, ms. If it needs a new connection, see {@link Deadline}. */
   readonly withinMs: number
+  /** So much longer, ms. It is asked when the time is over, so it may grow meanwhile. */
+  readonly moreMs?: () => number
   /** For a caller who needs the whole body: a longer one is no answer. Missing: a 2xx has none, others its beginning. */
   readonly maxAnswerBytes?: number
 }
 
 /** What goes to the other side. */
-interface Outgoing extends Pick<PostOptions, 'headers' | 'body' | 'withinMs'> {
+interface Outgoing extends Pick<PostOptions, 'headers' | 'body' | 'withinMs' | 'moreMs'> {
   readonly method: string
 }
 
 /**
- * The time of one request. It begins anew with each step of a new connection, which costs a far server two or three more round
- * trips. Otherwise a deadline that is enough for a kept connection could end each new one before it is kept.
+ * The time of one request. Each step of a new connection gives back the time that it took: a far server costs two or three more
+ * round trips. Otherwise a deadline that is enough for a kept connection could end each new one before it is kept.
  */
 class Deadline {
+  readonly beganAt = performance.now()
   readonly #late = new AbortController()
-  readonly #ms: number
-  readonly #lastAt: number
+  #connectingMs = 0
   #timer: NodeJS.Timeout
 
-  constructor(ms: number) {
-    this.#ms = ms
-    this.#lastAt = performance.now() + ms + maxConnectingMs
-    this.#timer = this.#after(ms)
+  constructor({ withinMs, moreMs }: Pick<PostOptions, 'withinMs' | 'moreMs'>) {
+    const look = (): void => {
+      const gainedMs = Math.min(maxConnectingMs, this.#connectingMs) + (moreMs?.() ?? 0)
+      const leftMs = this.beganAt + withinMs + gainedMs - performance.now()
+      if (leftMs > 0) this.#timer = setTimeout(look, leftMs).unref()
+      else this.#late.abort()
+    }
+    this.#timer = setTimeout(look, withinMs).unref()
   }
 
   get signal(): AbortSignal {
@@ -64,19 +70,17 @@ class Deadline {
   }
 
   follow(socket: Socket): void {
-    const renew = (): void => {
-      clearTimeout(this.#timer)
-      this.#timer = this.#after(Math.max(0, Math.min(this.#ms, this.#lastAt - performance.now())))
+    let stepAt = performance.now()
+    const stepped = (): void => {
+      const now = performance.now()
+      this.#connectingMs += now - stepAt
+      stepAt = now
     }
-    if (socket.connecting) socket.once('connect', renew).once('secureConnect', renew)
+    if (socket.connecting) socket.once('connect', stepped).once('secureConnect', stepped)
   }
 
   end(): void {
     clearTimeout(this.#timer)
-  }
-
-  #after(ms: number): NodeJS.Timeout {
-    return setTimeout(() => this.#late.abort(), ms).unref()
   }
 }
 
@@ -88,6 +92,8 @@ export class HttpSender {
   readonly #allowsPrivate: boolean
   readonly #http: HttpAgent
   readonly #https: HttpsAgent
+  /** When each kept connection last brought an answer, monotonic ms. */
+  readonly #freedAt = new WeakMap<Socket, number>()
   #isClosed = false
 
   /** `allowsPrivate`: false if users name the addresses. Then nothing inside the operator's network can be reached. */
@@ -108,7 +114,12 @@ export class HttpSender {
     }
     this.#http = new HttpAgent(agent)
     this.#https = new HttpsAgent(agent)
-    for (const it of [this.#http, this.#https]) it.on('free', () => makeRoom(it))
+    for (const it of [this.#http, this.#https]) {
+      it.on('free', (socket: Socket) => {
+        this.#freedAt.set(socket, performance.now())
+        makeRoom(it)
+      })
+    }
   }
 
   /** Rejects if no answer came. The text of the error is for operators. */
@@ -150,7 +161,7 @@ export class HttpSender {
     const url = new URL(address)
     const host = url.hostname.replace(/^\[|\]$/g, '')
     if (!this.#allowsPrivate && isIP(host) !== 0 && !isPublic(host)) throw new PrivateAddress(host)
-    const deadline = new Deadline(options.withinMs)
+    const deadline = new Deadline(options)
     try {
       return await read(await this.#send(url, options, deadline, true))
     } catch (error) {
@@ -187,13 +198,14 @@ export class HttpSender {
       sent.once('error', (error: NodeJS.ErrnoException) => {
         const isStale = sent.reusedSocket && !isAnswered && endedCodes.has(error.code)
         if (!isStale || !isFirst || this.#isClosed) return reject(error)
-        endIdle(agent, sent.host)
+        endIdle(agent, sent.host, () => true)
         resolve(this.#send(url, options, deadline, false))
       })
       // A request tells of no error while it waits for a connection.
       const late = (): void => {
-        // A proxy that has forgotten this connection has forgotten the idle ones, too. Each would cost another request.
-        if (sent.reusedSocket) endIdle(agent, sent.host)
+        // A proxy that has forgotten this connection has forgotten those, too, that have been idle since. Each would cost a request.
+        const isUntried = (it: Socket): boolean => (this.#freedAt.get(it) ?? 0) <= deadline.beganAt
+        if (sent.reusedSocket) endIdle(agent, sent.host, isUntried)
         reject(new Error('too late'))
       }
       signal.addEventListener('abort', late)
@@ -218,9 +230,9 @@ function makeRoom(agent: HttpAgent): void {
 }
 
 /** An agent keeps idle connections under names that begin with their host. */
-function endIdle(agent: HttpAgent, host: string): void {
+function endIdle(agent: HttpAgent, host: string, which: (idle: Socket) => boolean): void {
   for (const [name, idle = []] of Object.entries(agent.freeSockets)) {
-    if (name.startsWith(`${host}:`)) for (const socket of idle) socket.destroy()
+    if (name.startsWith(`${host}:`)) for (const socket of idle.filter(which)) socket.destroy()
   }
 }
 

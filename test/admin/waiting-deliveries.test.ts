@@ -32,6 +32,11 @@ test('a hook that never fails is named when it is a minute behind', () => {
   const status = [partition('hooks', [61, 1], '')]
   const deps = { clock: { now: () => now }, owned: () => [{ status, replay: () => null }] }
   expect(new WaitingDeliveries(deps as unknown as WaitingDeliveriesDeps).stalled()).toEqual([
-    { receiver: 'hooks', waiting: 2, since: now - 61_000, why: 'it takes them, but is behind' },
+    {
+      receiver: 'hooks',
+      waiting: 2,
+      since: now - 61_000,
+      why: 'no try has failed; it is slow, or takes a replay',
+    },
   ])
 })

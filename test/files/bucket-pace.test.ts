@@ -19,9 +19,11 @@ test.for([
 ] as const)('a part that goes out at 7.5 kB/s %s', async ([, stopsAt, outcome]) => {
   onTestFinished(() => void (vi.useRealTimers(), vi.unstubAllGlobals()))
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
-  vi.stubGlobal('fetch', async (_url: string, { body }: RequestInit) => {
+  vi.stubGlobal('fetch', async (_url: string, { body, method, signal }: RequestInit) => {
+    if (method === 'HEAD') return new Response(null, { status: 403 })
     let bytes = 0
     for await (const piece of new Response(body).body as AsyncIterable<Uint8Array>) {
+      signal?.throwIfAborted()
       bytes += piece.length
       await vi.advanceTimersByTimeAsync(bytes > stopsAt ? 120_000 : piece.length / 7.5)
     }
@@ -33,31 +35,41 @@ test.for([
 })
 
 test.for([
-  [16, 52_000, 'stored'],
-  [1, 52_000, 'silent'],
-  [16, 201_000, 'silent'],
+  [16, 52, 'alive', 'stored', 52],
+  [1, 52, 'alive', 'silent', 73],
+  [16, 999, 'alive', 'silent', 220],
+  [16, 999, 'hung', 'silent', 40],
 ] as const)(
-  '%i files vanish in buffers at once, and the answers come after %i ms: %s',
-  async ([count, answerMs, outcome]) => {
+  '%i files vanish in buffers, and need %i s. The bucket is %s: %s after %i s',
+  async ([count, needsS, state, outcome, afterS]) => {
     onTestFinished(() => void (vi.useRealTimers(), vi.unstubAllGlobals()))
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
     let taken = 0
-    vi.stubGlobal('fetch', async (_url: string, { body }: RequestInit) => {
+    let allTaken: () => void
+    const isAllTaken = new Promise<void>((resolve) => (allTaken = resolve))
+    vi.stubGlobal('fetch', async (_url: string, { body, method }: RequestInit) => {
+      if (method === 'HEAD' && state === 'alive') return new Response(null, { status: 403 })
       await new Response(body).arrayBuffer()
-      const answered = new Promise((over) => setTimeout(over, answerMs))
-      if (++taken === count) void vi.advanceTimersByTimeAsync(answerMs)
+      const answered = new Promise((over) => setTimeout(over, needsS * 1_000))
+      if (++taken === count) allTaken()
       await answered
       return new Response(null, { headers: { etag: '"e"' } })
     })
-    const patience = { answerMs: 20_000, byteMs: 0.04, pausesMs: [] }
-    const bucket = new Bucket({ endpoint: 'http://s3/files', ...keys }, patience)
-    const puts = Array.from({ length: count }, () => bucket.put('a', Buffer.alloc(400_000), 'a/b'))
-    const ends = await Promise.all(puts.map((put) => put.then(() => 'stored', String)))
-    expect(ends).toEqual(Array(count).fill(expect.stringContaining(outcome)))
+    const bucket = new Bucket({ endpoint: 'http://s3/files', ...keys })
+    const began = performance.now()
+    const put = async (): Promise<[string, number]> => [
+      await bucket.put('a', Buffer.alloc(400_000), 'a/b').then(() => 'stored', String),
+      Math.round((performance.now() - began) / 1_000),
+    ]
+    const ends = Promise.all(Array.from({ length: count }, put))
+    await isAllTaken
+    await vi.advanceTimersByTimeAsync(500_000)
+    expect(await ends).toEqual(Array(count).fill([expect.stringContaining(outcome), afterS]))
   },
 )
 
-const whole: Answer = (_, response) => response.end('whole')
+const list = '<ListBucketResult></ListBucketResult>'
+const whole: Answer = (_, response) => response.end(list)
 
 test.for<[string, Answer]>([
   ['stays silent', () => undefined],
@@ -67,11 +79,12 @@ test.for<[string, Answer]>([
     ({ socket }, response) =>
       response.writeHead(200, { 'content-length': 5 }).write('wh', () => socket.end()),
   ],
-])('one connection that %s does not end a restore', async ([, fault]) => {
+])('one connection that %s ends no backup or restore', async ([, fault]) => {
   onTestFinished(closeServers)
-  const endpoint = await serverOf(fault, whole)
-  const bucket = new Bucket({ endpoint, ...keys }, { answerMs: 1_000, byteMs: 0, pausesMs: [1] })
-  expect(String(await bucket.readWhole('a'))).toBe('whole')
+  const endpoint = await serverOf(fault, whole, fault, whole)
+  const bucket = new Bucket({ endpoint, ...keys }, { answerMs: 500, byteMs: 0, pausesMs: [1] })
+  expect(String(await bucket.readWhole('a'))).toBe(list)
+  expect(await bucket.list('')).toEqual([])
 })
 
 test("P10: one user's uploads to a slow bucket hold up nobody else's", async () => {

@@ -145,13 +145,15 @@ test('Retry-After beside a 2xx pauses nothing', async () => {
   receiver.close()
 })
 
-test('long events that share a line of 128 kbit/s all arrive at the first try', async () => {
+test('long events that share a line of 128 kbit/s arrive at the first try; one alone has little more time', async () => {
   const time = new VirtualTime()
+  const patience: number[] = []
   using post = vi.spyOn(HttpSender.prototype, 'post')
-  post.mockImplementation(async (_url, { body, withinMs }) => {
+  post.mockImplementation(async (_url, { body, withinMs, moreMs }) => {
     const needsMs = (16 * body.length) / 16
-    await new Promise<void>((over) => time.after(Math.min(needsMs, withinMs), over))
-    if (needsMs > withinMs) throw new Error('no answer')
+    await new Promise<void>((over) => time.after(needsMs, over))
+    patience.push(withinMs + moreMs!())
+    if (needsMs > patience.at(-1)!) throw new Error('no answer')
     return { status: 204, retryAfterMs: null, body: '' }
   })
   const lags: number[] = []
@@ -163,13 +165,17 @@ test('long events that share a line of 128 kbit/s all arrive at the first try', 
   const failures: string[] = []
   const errand = { isWanted: true, failed: (why: string) => failures.push(why) }
   const stored = { seq: 1, ts: 1, from: '', head: null, content: `"${'x'.repeat(20_000)}"` }
-  for (let n = 0; n < 16; n++) {
+  const send = (n: number): void => {
     const event = { kind: 'message', seq: 1, from: '' } as const
     const message = async () => stored as unknown as StoredMessage
     void receiver.take({ ...delivery(`long${n}`), at: time.now(), event, message }, errand)
   }
+  for (let n = 0; n < 16; n++) send(n)
   await time.advance(30_000)
   expect(failures).toEqual([])
   expect(lags.map(Math.floor)).toEqual(Array(16).fill(20))
+  send(16)
+  await time.advance(30_000)
+  expect(patience[16]).toBeLessThan(17_000)
   receiver.close()
 })

@@ -130,6 +130,25 @@ test('a kept connection that stays silent takes the idle ones with it', async ()
   expect((await post()).status).toBe(201)
 })
 
+test('but not one that has answered meanwhile', async () => {
+  const sender = new HttpSender({ allowsPrivate: true, perHost: 4, inAll: 4 })
+  onTestFinished(() => sender.close())
+  const befores: number[] = []
+  const url = await serving((socket, before) => befores.push(before) !== 3 && socket.write(created))
+  const post = (more = {}) =>
+    sender.post(url, { headers: {}, body: '{}', withinMs: 3_000, ...more })
+  await Promise.all([post(), post()])
+  let moreMs = 60_000
+  const slow = post({ withinMs: 1, moreMs: () => Math.min(moreMs, performance.now() - at + 20) })
+  const at = performance.now()
+  await vi.waitUntil(() => befores.length === 3)
+  await post()
+  moreMs = 0
+  await expect(slow).rejects.toThrow('no answer')
+  await post()
+  expect(befores).toEqual([0, 0, 1, 1, 2])
+})
+
 test('a request that a stop breaks off does not go again', async () => {
   const sender = new HttpSender({ allowsPrivate: true, perHost: 1, inAll: 1 })
   const url = await serving((socket, before) =>
