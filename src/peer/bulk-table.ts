@@ -6,14 +6,17 @@ import { BulkReader } from './bulk-reader.ts'
 import { Arrivals } from './bulk-window.ts'
 import { BulkWriter } from './bulk-writer.ts'
 import type { HandshakeRefusal } from './handshake.ts'
-import type { PeerAddress, PeerIdentity } from './identity.ts'
+import type { BootId, PeerAddress, PeerIdentity } from './identity.ts'
 import type { Incoming } from './incoming.ts'
-import type { LinkDeps, PeerLink } from './peer-link.ts'
+import type { LinkDeps, OpenStreams, PeerLink, StreamLists } from './peer-link.ts'
 
 export type BulkHandler = (from: NodeIndex, header: unknown, chunks: BulkReader) => Promise<void>
 
 interface BulkIn {
   readonly from: NodeIndex
+  readonly bootId: BootId
+  /** What the sender calls it. Null until the header has come, and from a node up to 0.3.47. */
+  number: number | null
   /** Null until the header has come. */
   reader: BulkReader | null
   lastBeat: number
@@ -22,7 +25,7 @@ interface BulkIn {
 }
 
 /** All bulk streams of this node, in both directions. */
-export class BulkTable {
+export class BulkTable implements StreamLists {
   readonly #deps: LinkDeps
   readonly #handler: BulkHandler | undefined
   readonly #gauge: Gauge
@@ -31,6 +34,7 @@ export class BulkTable {
   readonly #outgoing = new Map<BulkWriter, NodeIndex>()
   readonly #incoming = new Map<Incoming, BulkIn>()
   #lastTick: number
+  #lastNumber = 0
 
   constructor(deps: LinkDeps, metrics: Metrics, handler: BulkHandler | undefined) {
     this.#deps = deps
@@ -52,6 +56,7 @@ export class BulkTable {
   ): BulkWriter {
     const writer: BulkWriter = new BulkWriter(to, address, header, {
       ...this.#deps,
+      number: ++this.#lastNumber,
       arrivals: this.#arrivals,
       leastRttMs: () => link?.leastRttMs ?? 0,
       streams: () => this.#outgoing.size,
@@ -73,6 +78,8 @@ export class BulkTable {
     const now = this.#deps.clock.monotonic()
     this.#incoming.set(incoming, {
       from: peer.index,
+      bootId: peer.bootId,
+      number: null,
       reader: null,
       lastBeat: now,
       lastHeardBytes: 0,
@@ -88,6 +95,7 @@ export class BulkTable {
     if (bulk.reader !== null) {
       if (!bulk.reader.receive(message)) incoming.close('frame-malformed')
     } else if (message[0] === peerKinds.bulkOpen) {
+      if (typeof message[2] === 'number') bulk.number = message[2]
       bulk.reader = new BulkReader(incoming.socket, this.#deps.settings.maxBulkAheadBytes)
       this.#serve(incoming, bulk.from, message[1], bulk.reader)
     } else {
@@ -100,6 +108,20 @@ export class BulkTable {
     this.#incoming.delete(incoming)
     bulk?.reader?.lost(why)
     this.#count()
+  }
+
+  openTo(node: NodeIndex): OpenStreams {
+    const open = [...this.#outgoing].filter(([, to]) => to === node)
+    return [this.#lastNumber, ...open.map(([writer]) => writer.number)]
+  }
+
+  /** Closes the streams that their sender no longer has. A ping may be slow: it says nothing of those that were opened after it. */
+  endOthers(sender: PeerIdentity, [last, ...open]: OpenStreams): void {
+    for (const [incoming, { from, bootId, number }] of this.#incoming) {
+      if (from !== sender.index || bootId > sender.bootId) continue
+      const isLeftOut = number !== null && number <= last && !open.includes(number)
+      if (isLeftOut || bootId < sender.bootId) incoming.close('the sender has given it up')
+    }
   }
 
   /** Sends a sign of life to senders, and closes streams whose sender is silent. */

@@ -18,6 +18,8 @@ export class BulkBroken extends Error {
 }
 
 export interface BulkWriterDeps extends LinkDeps, Omit<BulkWindowDeps, 'write'> {
+  /** Of this stream, among those that its node has opened since its start. */
+  readonly number: number
   /** The connection is gone. */
   closed(): void
 }
@@ -68,6 +70,10 @@ export class BulkWriter {
     this.#cancelDeadline = afterLookup(dialled, deps.timers, deps.settings.handshakeMs, (why) => {
       this.#socket?.close(why)
     })
+  }
+
+  get number(): number {
+    return this.#deps.number
   }
 
   get heldBytes(): number {
@@ -141,7 +147,7 @@ export class BulkWriter {
     this.#cancelDeadline()
     this.#socket?.trust()
     this.#isOpen = true
-    this.#send([peerKinds.bulkOpen, this.#header])
+    this.#send([peerKinds.bulkOpen, this.#header, this.number])
     this.#wake()
   }
 

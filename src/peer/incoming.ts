@@ -8,7 +8,7 @@ import { FrameSocket } from './frame-socket.ts'
 import { AcceptorHandshake, isExpulsion, nonceBytes, refusalMessage } from './handshake.ts'
 import type { Purpose, HandshakeRefusal } from './handshake.ts'
 import type { PeerIdentity } from './identity.ts'
-import type { LinkDeps } from './peer-link.ts'
+import type { LinkDeps, OpenStreams } from './peer-link.ts'
 
 /**
  * What happens on an accepted connection. Before the peer has proved who it is, only `closed` is
@@ -90,6 +90,8 @@ export class Incoming {
       this.#events.message(this, message)
     } else if (message[0] === peerKinds.ping && typeof message[1] === 'number') {
       this.#beat(message[1], this.#deps.clock.monotonic())
+      // Not all pings have the list, and none of a node up to 0.3.47.
+      if (isOpenStreams(message[2])) this.#deps.bulks().endOthers(this.peer, message[2])
     } else this.socket.close('frame-malformed')
   }
 
@@ -156,4 +158,8 @@ export class Incoming {
     this.#cancelDeadline()
     this.#events.closed(this, why)
   }
+}
+
+function isOpenStreams(value: unknown): value is OpenStreams {
+  return Array.isArray(value) && value.length > 0 && value.every(Number.isInteger)
 }

@@ -23,6 +23,15 @@ import { RoundTrips } from './round-trips.ts'
 import type { Transport } from './transport.ts'
 import { isLogReach, type LogReach } from './witness.ts'
 
+/** The number of the last bulk stream that a node has opened since its start, then those of its open streams to one node. */
+export type OpenStreams = readonly [last: number, ...open: number[]]
+
+/** Pings name the open bulk streams. So a receiver learns that one has ended, also if that connection passes nothing any more. */
+export interface StreamLists {
+  openTo(node: NodeIndex): OpenStreams
+  endOthers(from: PeerIdentity, streams: OpenStreams): void
+}
+
 /** What links need from outside. All links of a node share one. */
 export interface LinkDeps {
   readonly context: HandshakeDeps
@@ -34,6 +43,7 @@ export interface LinkDeps {
   readonly report: LinkReport
   /** When bytes of a bulk stream were last reported, to this node or by it, monotonic ms. */
   readonly lastBulk: { at: number }
+  bulks(): StreamLists
   /** Compares wall clocks: each pong has the time of the node that answers. */
   readonly times: TimeExchange | undefined
   /** Missing: nobody hears how long messages wait on the links. */
@@ -259,7 +269,7 @@ export class PeerLink implements Link {
     if (this.#peer === null) return
     const now = this.#deps.clock.monotonic()
     this.#lastPing = now
-    this.#socket?.post([peerKinds.ping, now])
+    this.#socket?.post([peerKinds.ping, now, this.#deps.bulks().openTo(this.target)])
   }
 
   #receive(socket: FrameSocket, handshake: DialerHandshake, message: PeerMessage): void {

@@ -129,6 +129,7 @@ export class Peers {
       random,
       report: new LinkReport(logger, metrics, clock),
       lastBulk: { at: 0 },
+      bulks: () => this.#bulks,
       times: options.times,
       queues: options.queues,
       expelled: (reason, by) => handlers.expelled?.(reason, by),

@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { BulkBroken } from '../../src/peer/bulk-writer.ts'
 import { BulkReader } from '../../src/peer/bulk-reader.ts'
+import type { PeerLink } from '../../src/peer/peer-link.ts'
 import { peerKinds } from '../../src/wire/peer-kinds.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
 import {
@@ -189,6 +190,74 @@ test.for(['cut', 'swallow', 'abort', 'close', 'the reader'] as const)(
     expect(failure).toBeInstanceOf(BulkBroken)
   },
 )
+
+/** A receiver that notes what becomes of each stream, by its header. */
+function noting(): { bulk: Bulk; states: Record<string, string> } {
+  const states: Record<string, string> = {}
+  const bulk: Bulk = async (_from, header, chunks) => {
+    const name = String(header)
+    try {
+      for await (const _ of chunks) states[name] = 'begun'
+      states[name] = 'whole'
+    } catch (error) {
+      states[name] = String(error)
+    }
+  }
+  return { bulk, states }
+}
+
+const givenUp = 'BulkBroken: the sender has given it up'
+
+test('a stream whose connection alone passes nothing ends at both ends, and no other does', async () => {
+  const { bulk, states } = noting()
+  const { one, two, proxy } = await pair(bulk, { sender: { deadAfterMs: 1_000 } })
+  const [before, dead] = [one.peers.openBulk(2, 'before'), proxy.connections + 1]
+  await before.write(Buffer.alloc(10))
+  const stream = one.peers.openBulk(2, 'dead')
+  await stream.write(Buffer.alloc(10))
+  await until(() => states['dead'] === 'begun', 'the first chunk')
+  proxy.frozen.add(dead)
+  await expect(stream.end()).rejects.toThrow('no sign of life')
+  await until(() => states['dead'] !== 'begun', 'the receiver to learn it')
+  await before.end()
+  expect(states).toEqual({ before: 'whole', dead: givenUp })
+  expect(two.seen.values.get('peer_bulk_streams')).toBe(0)
+})
+
+test('a ping that was overtaken by a new stream does not end it', async () => {
+  const { bulk, states } = noting()
+  const { one, proxy } = await pair(bulk)
+  const release = proxy.hold()
+  const link = one.peers.linkTo(2) as PeerLink
+  link.ping()
+  let hasArrived = false
+  link.whenArrived((has) => (hasArrived = has))
+  const stream = one.peers.openBulk(2, 'new')
+  await stream.write(Buffer.alloc(10))
+  await until(() => states['new'] === 'begun', 'the first chunk')
+  expect(hasArrived).toBe(false)
+  release()
+  await until(() => hasArrived, 'the ping')
+  await stream.end()
+})
+
+test('the streams of an earlier start end, although the new one uses their numbers', async () => {
+  const { bulk, states } = noting()
+  const { one, two, proxy } = await pair(bulk)
+  await one.peers.openBulk(2, 'old').write(Buffer.alloc(10))
+  await until(() => states['old'] === 'begun', 'the first chunk')
+  proxy.freeze()
+  one.close()
+  const again = await startNode({ index: 1, bootId: 2 })
+  open.push(again)
+  again.members.set(2, { name: 'n2', host: '127.0.0.1', port: two.peers.port })
+  const stream = again.peers.openBulk(2, 'new')
+  again.peers.refresh()
+  await stream.write(Buffer.alloc(10))
+  await until(() => states['old'] !== 'begun', 'the receiver to learn it')
+  await stream.end()
+  expect(states).toEqual({ old: givenUp, new: 'whole' })
+})
 
 test.for(['sender', 'receiver'] as const)(
   'a %s that stood still does not break its stream',

@@ -14,7 +14,8 @@ export class FaultyProxy {
   /** Largest piece that is passed on at once. */
   maxPiece = Infinity
   connections = 0
-  #frozenBefore = 0
+  /** Connections that are half-open for ever, by their numbers from 0. */
+  readonly frozen = new Set<number>()
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
 
@@ -42,7 +43,13 @@ export class FaultyProxy {
 
   /** Makes the connections that are open now half-open for ever; new ones work. */
   freeze(): void {
-    this.#frozenBefore = this.connections
+    for (let number = 0; number < this.connections; number++) this.frozen.add(number)
+  }
+
+  /** The bytes of the connections that are open now wait until the result is called; new ones work. */
+  hold(): () => void {
+    const held = [...this.#sockets].map((socket) => socket.pause())
+    return () => held.forEach((socket) => socket.resume())
   }
 
   /** Resets every open connection. */
@@ -62,7 +69,7 @@ export class FaultyProxy {
     }
     const number = this.connections++
     const isDeaf = (isDialler: boolean) =>
-      number < this.#frozenBefore ||
+      this.frozen.has(number) ||
       this.swallow === 'both' ||
       this.swallow === (isDialler ? 'from-dialler' : 'to-dialler')
     const far = connect({ host: '127.0.0.1', port })
