@@ -76,7 +76,7 @@ test.runIf(hasBrowser)(
       await cem.getByRole('button', { name: 'Suspend' }).click()
       await page.getByText('the account was deleted').waitFor()
       await cem.waitFor({ state: 'detached' })
-      // The answer to an earlier question comes last.
+      // A later question breaks off the one before, and that shows as no failure.
       let held: Route | undefined
       await page.route('**/v1/topics*', (route) => void (held = route), { times: 1 })
       await page.getByRole('button', { name: 'Groups' }).click()
@@ -84,9 +84,8 @@ test.runIf(hasBrowser)(
       expect.soft(await ben.count()).toBe(0)
       await page.getByRole('button', { name: 'Users' }).click()
       await ben.waitFor()
-      const answered = page.waitForResponse('**/v1/topics*')
-      await groups.continue()
-      await (await answered).finished()
+      const failure = await until('its end', () => groups.request().failure() ?? undefined)
+      expect(failure.errorText).toContain('ABORTED')
       expect(await ben.isVisible()).toBe(true)
       await showsWhatPeopleWrote(page)
       await showsTheMonthBefore(page)

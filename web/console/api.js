@@ -1,6 +1,8 @@
 // Requests to the node that served the page. The admin token stays in this tab.
 const key = 'flotilla-admin-token'
 const refused = 'The nodes do not accept this token.'
+/** How long a node may send nothing, ms. Above: the request fails. The whole answer may take any time. */
+const maxSilenceMs = 10_000
 
 export const isSignedIn = () => sessionStorage.getItem(key) !== null
 
@@ -13,15 +15,10 @@ export async function api(
   if (token !== null) headers.authorization = `Bearer ${token}`
   if (body !== undefined) headers['content-type'] = 'application/json'
   const unsure = method === 'GET' ? '' : ' The change may have been made all the same.'
-  const response = await fetch(`v1/${path}`, {
-    method,
-    headers,
-    body: body === undefined ? undefined : JSON.stringify(body),
-    signal: AbortSignal.timeout(10_000),
-  }).catch(() => {
+  const request = { method, headers, body: body === undefined ? undefined : JSON.stringify(body) }
+  const { response, answer } = await fetchJson(`v1/${path}`, request, signal).catch(() => {
     throw new Error(`This node does not answer. Open the console of another one.${unsure}`)
   })
-  const answer = await response.json().catch(() => null)
   // It was cut, or comes from a proxy.
   if (response.ok && answer === null)
     throw new Error('The answer cannot be read. If you have changed something, look whether it holds.')
@@ -31,6 +28,38 @@ export async function api(
   // Otherwise somebody is trying a token, or has signed in since the request was sent.
   if (token === sessionStorage.getItem(key)) signOut()
   throw new Error(token === null ? 'Sign in to see this cluster.' : refused)
+}
+
+/** Rejects if no headers come. `answer` is null if the body is cut, or is no JSON. */
+async function fetchJson(url, request, signal) {
+  const ending = new AbortController()
+  const end = () => ending.abort()
+  let silence
+  const waitAnew = () => {
+    clearTimeout(silence)
+    silence = setTimeout(end, maxSilenceMs)
+  }
+  // On a slow line, an answer that nobody wants would hold up the next one.
+  signal?.addEventListener('abort', end)
+  try {
+    waitAnew()
+    const response = await fetch(url, { ...request, signal: ending.signal })
+    return { response, answer: await readJson(response, waitAnew).catch(() => null) }
+  } finally {
+    clearTimeout(silence)
+    signal?.removeEventListener('abort', end)
+  }
+}
+
+/** Calls `waiting` each time it begins to wait for more bytes. */
+async function readJson({ body }, waiting) {
+  const [reader, decoder] = [body.getReader(), new TextDecoder()]
+  for (let text = ''; ; ) {
+    waiting()
+    const { done, value } = await reader.read()
+    text += decoder.decode(value, { stream: !done })
+    if (done) return JSON.parse(text)
+  }
 }
 
 /** The dialog opens by itself only once: whoever has closed it has the button. */
