@@ -9,9 +9,9 @@ import type { Clock, Counter, Logger, Metrics } from '../ports.ts'
 import type { HttpCall } from '../session/http-route.ts'
 import { isRefusal } from '../session/refusal.ts'
 import type { FileContent } from '../session/sent-file.ts'
+import { writtenInBlocks } from '../session/written-in-blocks.ts'
 import { isFound } from './cluster-store.ts'
 import { isShownInline } from './content-type.ts'
-import { blockBytes } from './copy-format.ts'
 import { answerError } from './file-answer.ts'
 import { aboutFile } from './file-store.ts'
 import type { FileStore } from './file-store.ts'
@@ -207,23 +207,4 @@ function partOf({ request }: HttpCall, { size }: FileFacts, etag: string): Part 
   const only =
     ranges === -2 || ranges.type !== 'bytes' || ranges.length !== 1 ? undefined : ranges[0]
   return only === undefined ? whole : { from: only.start, to: only.end + 1, isRange: true }
-}
-
-/** The node sees only whole writes end. With larger ones a slow client would look like one that takes nothing. */
-async function writtenInBlocks(response: HttpCall['response'], chunk: Uint8Array): Promise<void> {
-  for (let at = 0; at < chunk.length && !response.destroyed; at += blockBytes) {
-    await written(response, chunk.subarray(at, at + blockBytes))
-  }
-}
-
-/** Resolves when the kernel has the chunk, so that its memory is free, or when the client has gone. */
-function written(response: HttpCall['response'], chunk: Uint8Array): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      response.off('close', end)
-      resolve()
-    }
-    response.on('close', end)
-    response.write(chunk, end)
-  })
 }
