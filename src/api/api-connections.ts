@@ -1,10 +1,12 @@
 import { createServer } from 'node:http'
-import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import type { IncomingMessage, OutgoingHttpHeaders, Server, ServerResponse } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
+import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { CertificateSource, Metrics, Timers } from '../ports.ts'
 import { watchTransfer } from '../session/request-body.ts'
 import { inTurn } from '../session/requests-in-turn.ts'
 import { tlsServer } from '../session/tls-server.ts'
+import { maxWriteBytes, writtenInBlocks } from '../session/written-in-blocks.ts'
 
 /** How long the handshake of TLS may take, ms. */
 const handshakeMs = 5_000
@@ -80,4 +82,22 @@ export class ApiConnections {
       void Promise.all(answers).then(cancel).then(resolve)
     })
   }
+}
+
+/**
+ * The last `onSend` hook: it writes long answers itself. Fastify would make one write of each. With TLS, Node sees no progress
+ * within a write, and would cut a slow program after `stallMs`.
+ */
+export function sendLongAnswers(
+  _request: FastifyRequest,
+  reply: FastifyReply,
+  body: unknown,
+  leaveToFastify: () => void,
+): void {
+  const isWhole = typeof body === 'string' || Buffer.isBuffer(body)
+  if (!isWhole || Buffer.byteLength(body) <= maxWriteBytes) return leaveToFastify()
+  const bytes = typeof body === 'string' ? Buffer.from(body) : body
+  const { raw } = reply.header('content-length', bytes.length).hijack()
+  raw.writeHead(reply.statusCode, reply.getHeaders() as OutgoingHttpHeaders)
+  void writtenInBlocks(raw, bytes).then(() => raw.end())
 }

@@ -18,7 +18,7 @@ import { misfit } from '../session/schema.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
 import { requestValues, withKeptNumbers } from '../wire/exact-numbers.ts'
 import { measure } from '../wire/json-text.ts'
-import { ApiConnections } from './api-connections.ts'
+import { ApiConnections, sendLongAnswers } from './api-connections.ts'
 import type { ApiConnectionsDeps } from './api-connections.ts'
 import { AppAccess } from './app-access.ts'
 import { CallRunner } from './call-runner.ts'
@@ -123,6 +123,7 @@ export class ApiServer {
     const listeners = { name: 'api', maxHeld, metrics: deps.metrics } as const
     this.#meters = meterStrangers(this.#app.server, listeners, deps)
     this.#app.addHook('onRequest', async ({ raw }) => dropIdleType(raw))
+    this.#app.addHook('onSend', sendLongAnswers)
     this.#app.addHook('preClose', () => this.drain(lastAnswersMs))
     this.#app.setValidatorCompiler(({ schema, httpPart }) =>
       compiledLater(httpPart === 'body' ? strict : fromText, schema as object),

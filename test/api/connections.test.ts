@@ -1,14 +1,17 @@
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
+import { get } from 'node:https'
 import { connect } from 'node:net'
+import { setTimeout as pause } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ApiServer } from '../../src/api/api-server.ts'
 import type { ApiFamily } from '../../src/api/api-server.ts'
 import type { Api } from '../../src/api/operation.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
-import type { Timers } from '../../src/ports.ts'
+import type { CertificateSource, Timers } from '../../src/ports.ts'
 import { appKeyHash, appKeyText, newAppKey } from '../../src/session/app-key.ts'
 import { NewConnections } from '../../src/session/new-connections.ts'
+import { ours } from '../peer/certificates.ts'
 import { eventually } from '../session/edge-fixture.ts'
 import { RawClient } from '../session/raw-client.ts'
 import { SlowReads } from '../session/slow-reads.ts'
@@ -24,6 +27,7 @@ async function apiWith(
   stallMs = 3_600_000,
   ready = () => true,
   reads = new SlowReads(),
+  certificate?: CertificateSource,
 ) {
   const due: (() => void)[] = []
   const after: Timers['after'] = (_ms, run) => {
@@ -38,6 +42,7 @@ async function apiWith(
     maxBodyBytes: 1_024,
     maxConnections: 8,
     stallMs,
+    certificate,
     clock: { now: Date.now, monotonic: () => 1 },
     timers: { ...reads.timers, after } as Timers,
     logger: silentLogger,
@@ -92,6 +97,46 @@ test('a program that takes nothing of its answer is cut, but not while it waits 
   expect(hasWaited).toBe(true)
   socket.destroy()
   await server.close()
+})
+
+/** Asks by TLS for an answer that is far larger than the buffers of the kernel. The node bears a silence of one second. */
+async function longAnswer(answer: string | Buffer) {
+  let isClosed = false
+  const family: ApiFamily = (app) =>
+    app.get('/call', ({ socket }, reply) => {
+      socket.once('close', () => (isClosed = true))
+      return reply.code(201).type('text/csv').send(answer)
+    })
+  const certificate = { current: () => ours, onChange: () => {} }
+  const { server, port } = await apiWith(family, 1_000, undefined, undefined, certificate)
+  onTestFinished(() => server.close())
+  const asked = get(`https://127.0.0.1:${port}/call`, { rejectUnauthorized: false })
+  const [response] = (await once(asked, 'response')) as [IncomingMessage]
+  return { response, isClosed: () => isClosed }
+}
+
+test('by TLS a program may take long for an answer, as long as it takes some', async () => {
+  const [text, bytesPerMs] = ['0123456€'.repeat(4_000_000), 12_000]
+  const { response } = await longAnswer(text)
+  const [began, chunks] = [performance.now(), [] as Buffer[]]
+  let bytes = 0
+  for await (const chunk of response) {
+    bytes += chunk.length
+    chunks.push(chunk)
+    const earlyMs = began + bytes / bytesPerMs - performance.now()
+    if (earlyMs > 0) await pause(earlyMs)
+  }
+  expect(response).toMatchObject({
+    statusCode: 201,
+    headers: { 'content-type': 'text/csv', 'content-length': '40000000' },
+  })
+  expect(Buffer.concat(chunks).equals(Buffer.from(text))).toBe(true)
+})
+
+test('by TLS, too, a program that takes nothing of its answer is cut', async () => {
+  const { response, isClosed } = await longAnswer(Buffer.alloc(30_000_000))
+  await eventually(isClosed)
+  await expect(response.toArray()).rejects.toThrow('aborted')
 })
 
 test('a body may take as long as it likes, but not drip', async () => {
