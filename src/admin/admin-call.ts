@@ -48,6 +48,8 @@ const maxReplyBytes = 16 * 1024 * 1024
 const stepBytes = 16 * 1024
 /** A call may have many minutes, for a slow line. So often it asks whether the node lives, and so long it waits for that, ms. */
 const lifeMs = { every: 100_000, within: 90_000 } as const
+/** After so much silence TCP probes the connection, ms. Then no NAT or firewall forgets it, and one that is dead ends. */
+const keepAliveMs = 15_000
 
 /** Resolves with any reply, whatever its status. Rejects when none comes in time. */
 export function adminCall(address: string, call: AdminCall): Promise<AdminReply> {
@@ -89,10 +91,11 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
       },
     )
     sent.once('socket', (socket) => {
+      socket.setKeepAlive(true, keepAliveMs)
       const begin = () =>
         afterLookup({ socket, host }, machineTimers, timeoutMs, (why) => {
           const says = why === 'deadline' ? `it did not answer in ${timeoutMs} ms` : why
-          sent.destroy(new Error(says))
+          sent.destroy(Object.assign(new Error(says), { code: why }))
         })
       let cancel = begin()
       beginAnew = () => {
@@ -147,6 +150,26 @@ const unanswered: Readonly<Record<string, string>> = {
   EHOSTUNREACH: 'no way leads to this machine',
   ENETUNREACH: 'no way leads to this machine',
   ETIMEDOUT: 'the machine does not answer',
+}
+
+/**
+ * `absent`: nobody listens, so the request has not arrived. `cut`, `late`: the connection has ended, or has brought no answer in
+ * time. A NAT or a firewall does that to single connections, so another one may work.
+ */
+export type Silence = 'absent' | 'cut' | 'late' | 'other'
+
+const silences: Readonly<Record<string, Silence>> = {
+  ECONNREFUSED: 'absent',
+  ECONNRESET: 'cut',
+  ECONNABORTED: 'cut',
+  EPIPE: 'cut',
+  ETIMEDOUT: 'cut',
+  deadline: 'late',
+}
+
+/** Why `adminCall` rejected, for programs. */
+export function silenceOf({ code }: NodeJS.ErrnoException): Silence {
+  return silences[String(code)] ?? 'other'
 }
 
 /** Why `adminCall` rejected, for people. */

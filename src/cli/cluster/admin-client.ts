@@ -1,7 +1,7 @@
 import type { Agent } from 'node:http'
 import { userInfo } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
-import { adminCall, whyNotNode, whyUnanswered } from '../../admin/admin-call.ts'
+import { adminCall, silenceOf, whyNotNode, whyUnanswered } from '../../admin/admin-call.ts'
 import type { AdminCall, AdminReply } from '../../admin/admin-call.ts'
 import { isAdminRefusal } from '../../admin/admin-refusals.ts'
 import type {
@@ -25,7 +25,14 @@ import type {
   Readiness,
   RingReport,
 } from '../../admin/facts.ts'
-import { AdminRefused, AdminUnanswered, AdminUnclear } from './admin-failures.ts'
+import {
+  AdminRefused,
+  AdminUnanswered,
+  AdminUnclear,
+  despiteBreaks,
+  isBreak,
+  withGrowingTime,
+} from './admin-failures.ts'
 import { sentChanges } from './sent-changes.ts'
 
 export { AdminRefused, AdminUnanswered, AdminUnclear, refusesToken } from './admin-failures.ts'
@@ -43,6 +50,8 @@ const changedSecret =
 const newSecretMs = 3_000
 const lookEveryMs = 100
 
+/** A request for facts is sent so often if its connection breaks. Above: the node counts as not answering. */
+const factTries = 2
 /** A change waits for the meta leader, and perhaps for another node in between, ms. */
 const changeTimeoutMs = 9_000
 /** To read the rows of a group may take so long, ms. */
@@ -123,9 +132,14 @@ export class AdminClient {
     return (await this.#accepted(reply)).body as object
   }
 
-  /** Null: the group is not open there now. Nodes up to 0.3.38 read all their groups for it. */
+  /**
+   * Null: the group is not open there now. Nodes up to 0.3.38 read all their groups for it. A repeated request gets the digest
+   * that is being made.
+   */
   async digest(group: number): Promise<GroupDigest | null> {
-    const reply = await this.#call('GET', `/v1/digest?group=${group}`, undefined, digestTimeoutMs)
+    const reply = await withGrowingTime(digestTimeoutMs, (ms) =>
+      this.#call('GET', `/v1/digest?group=${group}`, undefined, ms),
+    )
     const { groups } = (await this.#accepted(reply)).body as DigestReport
     return groups.find((it) => it.group === group) ?? null
   }
@@ -143,12 +157,15 @@ export class AdminClient {
   }
 
   async preparePurge(): Promise<Pick<PurgeReport, 'error'>> {
-    const reply = await this.#call('POST', '/v1/purge/prepare', undefined, prepareTimeoutMs)
+    const reply = await withGrowingTime(prepareTimeoutMs, (ms) =>
+      this.#call('POST', '/v1/purge/prepare', undefined, ms),
+    )
     return (await this.#accepted(reply)).body as Pick<PurgeReport, 'error'>
   }
 
+  /** If it is repeated, the node may purge once more, which only takes time. */
   async startPurge(): Promise<PurgeReport> {
-    return (await this.#change('POST', '/v1/purge')) as PurgeReport
+    return (await despiteBreaks(() => this.#change('POST', '/v1/purge'))) as PurgeReport
   }
 
   async purgeReport(): Promise<PurgeReport> {
@@ -240,8 +257,11 @@ export class AdminClient {
   }
 
   async #get(path: string, expected: readonly number[]): Promise<unknown> {
-    const reply = await this.#call('GET', path, undefined, this.#timeoutMs)
-    return (await this.#accepted(reply, expected)).body
+    // A node that has never answered has its time only once: commands that ask all nodes would be slow whenever one is down.
+    const isRepeated = (error: unknown): boolean =>
+      isBreak(error) && (this.#isNode || (error as AdminUnanswered).silence === 'cut')
+    const ask = () => this.#call('GET', path, undefined, this.#timeoutMs)
+    return (await this.#accepted(await despiteBreaks(ask, isRepeated, factTries), expected)).body
   }
 
   async #change(
@@ -259,10 +279,8 @@ export class AdminClient {
   async #accepted(reply: AdminReply, expected: readonly number[] = [200]): Promise<AdminReply> {
     if (!expected.includes(reply.code)) throw this.#refusal(reply)
     if (this.#isNode) return reply
-    const { body } = await this.#send(
-      { method: 'GET', path: '/healthz', timeoutMs: this.#timeoutMs },
-      false,
-    )
+    const call = { method: 'GET', path: '/healthz', timeoutMs: this.#timeoutMs } as const
+    const { body } = await despiteBreaks(() => this.#send(call, false), isBreak, factTries)
     const isAlive = (body as { alive?: unknown } | null)?.alive === true
     if (!isAlive) throw new AdminUnanswered(this.address, whyNotNode(reply.code))
     this.#isNode = true
@@ -306,11 +324,11 @@ export class AdminClient {
   /** Throws AdminUnanswered. `mayChange`: it asks for a change, and has the token for that. */
   async #send(call: AdminCall, mayChange: boolean): Promise<AdminReply> {
     const whyNot = this.#whyNot?.()
-    if (whyNot !== undefined) throw new AdminUnanswered(this.address, whyNot, true)
+    if (whyNot !== undefined) throw new AdminUnanswered(this.address, whyNot, 'absent')
     const reply = await adminCall(this.address, call).catch((error: NodeJS.ErrnoException) => {
-      const isAbsent = error.code === 'ECONNREFUSED'
-      if (mayChange && !isAbsent) sentChanges.inDoubt++
-      throw new AdminUnanswered(this.address, whyUnanswered(error), isAbsent)
+      const silence = silenceOf(error)
+      if (mayChange && silence !== 'absent') sentChanges.inDoubt++
+      throw new AdminUnanswered(this.address, whyUnanswered(error), silence)
     })
     // A web page with status 200 must not pass for the consent of a node.
     const isText = typeof reply.body === 'string' && !plainAnswers.includes(reply.body)

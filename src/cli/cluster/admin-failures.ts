@@ -1,3 +1,5 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import type { Silence } from '../../admin/admin-call.ts'
 import type { AdminRefusal } from '../../admin/admin-refusals.ts'
 import { CommandFailed } from '../exit-codes.ts'
 
@@ -41,10 +43,53 @@ export class AdminUnanswered extends CommandFailed {
   readonly reason: string
   /** No node listens there, so the request has not arrived. */
   readonly isAbsent: boolean
+  readonly silence: Silence
 
-  constructor(address: string, reason: string, isAbsent = false) {
+  constructor(address: string, reason: string, silence: Silence = 'other') {
     super('unreachable', `${address}: ${reason}`)
     this.reason = reason
-    this.isAbsent = isAbsent
+    this.isAbsent = silence === 'absent'
+    this.silence = silence
   }
+}
+
+/** A request whose connections break is sent so often. Above: it fails with the last reason. */
+const maxTries = 4
+/** Between two tries, ms. */
+const breakPauseMs = 200
+
+/** Perhaps only the connection has failed. The node may have carried the request out. */
+export function isBreak(error: unknown): boolean {
+  return error instanceof AdminUnanswered && ['cut', 'late'].includes(error.silence)
+}
+
+/** Repeats an attempt whose connection has broken, which must do no harm. It hears how many came `before` it. */
+export async function despiteBreaks<T>(
+  attempt: (before: number) => Promise<T>,
+  isRepeated: (error: unknown) => boolean = isBreak,
+  tries = maxTries,
+): Promise<T> {
+  for (let before = 0; ; before++) {
+    try {
+      return await attempt(before)
+    } catch (error) {
+      if (before + 1 >= tries || !isRepeated(error)) throw error
+    }
+    await pause(breakPauseMs)
+  }
+}
+
+/** The time limits of the first tries of a long request, ms. Two tries with its whole time follow. */
+const earlyLimitsMs = [15_000, 60_000, 240_000]
+
+/**
+ * For a request that changes nothing, and that a node may work on in silence for `longestMs`. Behind a proxy not even TCP tells
+ * that from a dead connection, so it is sent anew with more and more time.
+ */
+export function withGrowingTime<T>(
+  longestMs: number,
+  attempt: (timeoutMs: number) => Promise<T>,
+): Promise<T> {
+  const tries = earlyLimitsMs.length + 2
+  return despiteBreaks((before) => attempt(earlyLimitsMs[before] ?? longestMs), isBreak, tries)
 }
