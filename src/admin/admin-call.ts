@@ -51,7 +51,7 @@ const lifeMs = { every: 100_000, within: 90_000 } as const
 /** After so much silence TCP probes the connection, ms. Then no NAT or firewall forgets it, and one that is dead ends. */
 const keepAliveMs = 15_000
 
-/** Resolves with any reply, whatever its status. Rejects when none comes in time. */
+/** Resolves with any reply, whatever its status. Rejects when none comes in time; only the caller knows whether it may ask again. */
 export function adminCall(address: string, call: AdminCall): Promise<AdminReply> {
   const { host, port } = splitAddress(address)
   const { method, path, timeoutMs, adminToken, operator, key } = call
@@ -107,12 +107,7 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
     allowEarlyAnswers()
     endIfFrozen(sent)
     answerAtUpgrade(sent)
-    sent.on('error', (error: NodeJS.ErrnoException) => {
-      // The node had closed a connection that nobody used, so it has not seen the request.
-      const isUnseen = sent.reusedSocket && error.code === 'ECONNRESET'
-      if (isUnseen) adminCall(address, call).then(resolve, reject)
-      else reject(error)
-    })
+    sent.on('error', reject)
     sent.end(body)
   })
 }

@@ -2,9 +2,13 @@ import { readIntact } from '../files/intact.ts'
 import type { StoredFile } from './manifest.ts'
 import type { Repository } from './repository.ts'
 
-/** Throws BackupUnusable if a chunk is damaged or missing. */
-export async function* partsIn(file: StoredFile, from: Repository): AsyncGenerator<Buffer> {
-  for (const chunk of file.chunks) yield await from.get(chunk)
+/** Each loop over them begins with the first, so a file can be sent again. It throws BackupUnusable if a chunk is damaged or missing. */
+export function partsIn(file: StoredFile, from: Repository): AsyncIterable<Buffer> {
+  return {
+    async *[Symbol.asyncIterator]() {
+      for (const chunk of file.chunks) yield await from.get(chunk)
+    },
+  }
 }
 
 /** Reads all of it. False: it is not what was uploaded, so no cluster takes it. Versions up to 0.3.7 stored whatever a bucket gave them. */

@@ -175,7 +175,7 @@ test('a restore of a user says which groups they are in again', async () => {
   expect(await withoutBen().restore().user('ben')).toMatchObject({ joined: [team] })
 })
 
-test.for([2, 3, 4, 5, 6, 7, 8, 9])(
+test.for([3, 4, 5, 6, 7, 8, 9, 10])(
   'a restore of a user that is broken off after %i requests can be finished',
   async (requests) => {
     const { w, restore } = withoutBen()

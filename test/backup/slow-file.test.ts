@@ -32,7 +32,7 @@ async function whileKept() {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   const sent = to.file(file, (async function* () {})()).then(() => 'sent', String)
   const [socket] = (await connected) as [Socket]
-  return { sent, socket, kept: await keeping }
+  return { sent, socket, server: app.server, kept: await keeping }
 }
 
 test('a restore waits for a file that takes five minutes to reach its keepers', async () => {
@@ -43,7 +43,11 @@ test('a restore waits for a file that takes five minutes to reach its keepers', 
 })
 
 test('but not for ever', async () => {
-  const { sent } = await whileKept()
+  const { sent, server } = await whileKept()
+  for (let repetition = 0; repetition < 3; repetition++) {
+    vi.advanceTimersByTime(3_600_000)
+    await once(server, 'request')
+  }
   vi.advanceTimersByTime(3_600_000)
   expect(await sent).toContain('did not answer')
 })
@@ -57,13 +61,17 @@ test('the node does not close that connection for its silence', async () => {
 })
 
 /** A command has made a call, and the test plays the line to the node. */
-async function onLine(method: 'GET' | 'POST', body?: Uint8Array) {
+async function onLine(
+  method: 'GET' | 'POST',
+  body?: Uint8Array,
+  how: 'call' | 'callOnce' = 'call',
+) {
   const server = createServer()
   onTestFinished(() => (vi.useRealTimers(), server.closeAllConnections(), void server.close()))
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const parts = partsOf(new AdminClient(`127.0.0.1:${(server.address() as AddressInfo).port}`))
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] })
-  const ended = parts.call(method, '/', body).then(() => 'done', String)
+  const ended = parts[how](method, '/', body).then(() => 'done', String)
   const [asked, response] = (await once(server, 'request')) as [IncomingMessage, ServerResponse]
   asked.resume()
   return { ended, response, server }
@@ -114,7 +122,7 @@ test.for([
   ['may keep coming', 20_000, 'done'],
   ['must not drip', 10, 'did not answer'],
 ] as const)('a part of a backup %s', async ([, bytes, outcome]) => {
-  const { ended, response } = await onLine('GET')
+  const { ended, response } = await onLine('GET', undefined, 'callOnce')
   const begun = published<{ response: IncomingMessage }>('http.client.response.finish')
   response.setHeader('content-type', 'application/octet-stream').flushHeaders()
   const answer = (await begun).response

@@ -17,6 +17,7 @@ import type { FileId } from '../../ids/file-id.ts'
 import type { GroupId } from '../../ids/group-id.ts'
 import type { AdminClient } from './admin-client.ts'
 import { AdminRefused, AdminUnanswered, AdminUnclear, refusesToken } from './admin-client.ts'
+import { despiteBreaks, isBreak } from './admin-failures.ts'
 
 /** A part is there within ms, or after an election. ms */
 const partTimeoutMs = 40_000
@@ -39,27 +40,41 @@ const maxTouches = 90
 /** The first call is sent twice, without and with the admin token; later ones know that they need it. */
 export function partsOf(admin: AdminClient) {
   const agent = new Agent({ keepAlive: true })
-  return {
-    /** Repeats what may succeed in a moment, such as during an election. */
-    call: async (
-      method: 'GET' | 'POST' | 'DELETE',
-      path: string,
-      body?: Uint8Array,
-      timeoutMs = partTimeoutMs + Math.ceil((body?.length ?? 0) * sendByteMs),
-    ) => {
-      const until = performance.now() + patienceMs
-      for (;;) {
-        try {
-          const more = body === undefined ? {} : { body }
-          return await admin.part(method, path, { agent, timeoutMs, ...more })
-        } catch (error) {
-          const isPassing = error instanceof AdminRefused && adminRefusals[error.code].passing
-          if (!isPassing || performance.now() > until) throw error
-          await pause(retryMs)
-        }
+  let isClosed = false
+  /** Repeats only what the node has refused for a moment, such as during an election. */
+  const callOnce = async (
+    method: 'GET' | 'POST' | 'DELETE',
+    path: string,
+    body?: Uint8Array,
+    timeoutMs = partTimeoutMs + Math.ceil((body?.length ?? 0) * sendByteMs),
+  ) => {
+    const until = performance.now() + patienceMs
+    for (;;) {
+      try {
+        const more = body === undefined ? {} : { body }
+        return await admin.part(method, path, { agent, timeoutMs, ...more })
+      } catch (error) {
+        // Whoever has forgotten one connection may have forgotten the idle ones, too, and each would cost a try.
+        if (isBreak(error))
+          for (const idle of Object.values(agent.freeSockets).flat()) idle?.destroy()
+        const isPassing = error instanceof AdminRefused && adminRefusals[error.code].passing
+        if (!isPassing || performance.now() > until) throw error
+        await pause(retryMs)
       }
+    }
+  }
+  /** As `despiteBreaks`. But the connections that `close` has cut are not made again. */
+  const repeating = <T>(attempt: (before: number) => Promise<T>, isRepeated = isBreak) =>
+    despiteBreaks(attempt, (error) => !isClosed && isRepeated(error))
+  return {
+    callOnce,
+    repeating,
+    /** For a request that does no harm if the node carries it out twice. */
+    call: (...request: Parameters<typeof callOnce>) => repeating(() => callOnce(...request)),
+    close: () => {
+      isClosed = true
+      agent.destroy()
     },
-    close: () => agent.destroy(),
   }
 }
 
@@ -89,6 +104,7 @@ export class ClusterCut implements BackupSource {
 
   static async take(admin: AdminClient): Promise<ClusterCut> {
     const parts = partsOf(admin)
+    // The nodes give up a cut whose answer was lost, because nobody reads it.
     const { body } = await parts.call('POST', '/v1/cuts')
     return new ClusterCut(body as NewCut, parts)
   }
@@ -156,7 +172,7 @@ export class ClusterCut implements BackupSource {
 
   async end(): Promise<void> {
     clearInterval(this.#touching)
-    await this.#parts.call('DELETE', this.#path).catch((error: unknown) => {
+    await this.#parts.callOnce('DELETE', this.#path).catch((error: unknown) => {
       // What was read stays good, and the nodes give up the cut by themselves.
       if (!(error instanceof AdminUnanswered || refusesToken(error))) throw error
     })
@@ -167,7 +183,7 @@ export class ClusterCut implements BackupSource {
   #touch(): void {
     if (++this.#touches > maxTouches) return
     const after = Buffer.from(behindLastRow).toString('base64url')
-    this.#parts.call('GET', `${this.#path}/partitions/1?after=${after}`).catch(() => undefined)
+    this.#parts.callOnce('GET', `${this.#path}/partitions/1?after=${after}`).catch(() => undefined)
   }
 }
 
@@ -235,8 +251,11 @@ export async function* fetchFile(
   }
 }
 
-/** Gives the bytes of a file to the nodes that keep it. `path`: of the restore. */
-export async function sendFile(
+/**
+ * Gives the bytes of a file to the nodes that keep it. `path`: of the restore. A node takes each part only once, so after a break
+ * the file begins anew, and `parts` are read again.
+ */
+export function sendFile(
   to: ReturnType<typeof partsOf>,
   path: string,
   file: StoredFile,
@@ -244,16 +263,24 @@ export async function sendFile(
   isInUse: boolean,
 ): Promise<void> {
   const whole = `${path}/files/${fileText(file.id)}`
-  let at = 0
-  for await (const part of parts) {
-    await to.call('POST', `${whole}?at=${at}`, part)
-    at += part.length
-  }
   const end = new URLSearchParams({
     hash: file.hash,
     type: file.type,
     inUse: String(isInUse),
   }).toString()
   const timeoutMs = partTimeoutMs + Math.ceil(file.size * keepByteMs)
-  await to.call('POST', `${whole}?at=${at}&${end}`, new Uint8Array(0), timeoutMs)
+  let hasBroken = false
+  const send = async (before: number): Promise<void> => {
+    hasBroken = before > 0
+    let at = 0
+    for await (const part of parts) {
+      await to.callOnce('POST', `${whole}?at=${at}`, part)
+      at += part.length
+    }
+    await to.callOnce('POST', `${whole}?at=${at}&${end}`, new Uint8Array(0), timeoutMs)
+  }
+  // The node may still work on the request of the broken connection, and that can spoil the next try.
+  const isSpoilt = (error: unknown): boolean =>
+    hasBroken && error instanceof AdminRefused && error.code === 'backup-failed'
+  return to.repeating(send, (error) => isBreak(error) || isSpoilt(error))
 }

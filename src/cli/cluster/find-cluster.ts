@@ -18,6 +18,7 @@ import {
   refusesToken,
 } from './admin-client.ts'
 import type { Credentials } from './admin-client.ts'
+import { despiteBreaks, isBreak } from './admin-failures.ts'
 import { joinedNodes } from './joined-nodes.ts'
 
 /** How commands find a running cluster, and prove that they may change it. */
@@ -228,12 +229,27 @@ export async function askAny<T>(
 export class NobodyAnswered extends CommandFailed {
   /** Without the cure. */
   readonly reasons: string
+  /** Of one node perhaps only the connection has failed. */
+  readonly hasBreak: boolean
 
   constructor(nodes: readonly KnownNode[], errors: readonly unknown[], what = 'no node answered') {
     const reasons = reasonsOf(nodes, errors)
     super('unreachable', `${what}:\n${reasons}\n${howToReach(nodes, errors)}`)
     this.reasons = reasons
+    this.hasBreak = errors.some(isBreak)
   }
+}
+
+/** A round over all nodes is begun again for so long after the first, ms. Above: they count as not answering. */
+const roundsMs = 15_000
+
+/** Repeats a round over all nodes that a broken connection has left without an answer. That must do no harm. */
+export function inRounds<T>(round: () => Promise<T>): Promise<T> {
+  const end = performance.now() + roundsMs
+  return despiteBreaks(
+    round,
+    (error) => error instanceof NobodyAnswered && error.hasBreak && performance.now() < end,
+  )
 }
 
 /** A line for each node. */

@@ -62,17 +62,39 @@ export class ClusterInUse implements RunningCluster, FileTaker {
   }
 
   async topic(topic: TopicName, rows: Uint8Array, life: number): Promise<void> {
-    await this.#send(`topics/${topic}?life=${life}`, rows)
+    await this.#parts.repeating(async (before) => {
+      try {
+        await this.#sendOnce(`topics/${topic}?life=${life}`, rows)
+      } catch (error) {
+        // A chat that people have begun meanwhile is there, too, but is younger than the backup.
+        const isBack =
+          before > 0 &&
+          isThere(error) &&
+          ((await this.madeAt(topic)) ?? Infinity) <= this.#manifest.at
+        if (!isBack) throw error
+      }
+    })
   }
 
-  async member(topic: TopicName, user: UserId, rows: Uint8Array): Promise<MemberBack> {
-    const answer = await this.#send(`topics/${topic}/members/${user}`, rows)
-    const { changed, back } = answer as { changed: boolean; back?: MemberBack }
-    return back ?? changed // a node of 0.3.6 says no more
+  member(topic: TopicName, user: UserId, rows: Uint8Array): Promise<MemberBack> {
+    return this.#parts.repeating(async (before) => {
+      const answer = await this.#sendOnce(`topics/${topic}/members/${user}`, rows)
+      // A node of 0.3.6 says only `changed`.
+      const { changed, back = changed } = answer as { changed: boolean; back?: MemberBack }
+      return back || before > 0 // a repetition finds them there
+    })
   }
 
   async account(user: UserId, rows: Uint8Array): Promise<void> {
-    await this.#send(`users/${user}`, rows)
+    const wasThere = ['ok', 'susp'].includes(await this.stateOf(user))
+    await this.#parts.repeating(async (before) => {
+      try {
+        await this.#sendOnce(`users/${user}`, rows)
+      } catch (error) {
+        if (before === 0 || wasThere || !isThere(error)) throw error
+        await this.resumeAccount(user, rows) // nobody has heard whether it has got its names
+      }
+    })
   }
 
   async resumeAccount(user: UserId, rows: Uint8Array): Promise<TopicsSince> {
@@ -114,8 +136,18 @@ export class ClusterInUse implements RunningCluster, FileTaker {
     this.#parts.close()
   }
 
-  async #send(path: string, rows: Uint8Array): Promise<unknown> {
-    const { body } = await this.#parts.call('POST', `/v1/restorations/${path}`, rows)
+  /** For what gets the same answer when it is repeated. */
+  #send(path: string, rows: Uint8Array): Promise<unknown> {
+    return this.#parts.repeating(() => this.#sendOnce(path, rows))
+  }
+
+  async #sendOnce(path: string, rows: Uint8Array): Promise<unknown> {
+    const { body } = await this.#parts.callOnce('POST', `/v1/restorations/${path}`, rows)
     return (body as { value: unknown }).value
   }
+}
+
+/** So a node refuses a repetition, too, if the request whose answer was lost has succeeded. */
+function isThere(error: unknown): boolean {
+  return error instanceof AdminRefused && error.code === 'is-there'
 }

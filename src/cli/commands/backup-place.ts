@@ -8,8 +8,8 @@ import { isNoSpace, NewerFormat } from '../../errors.ts'
 import { realClock } from '../../node/system.ts'
 import { AdminRefused, AdminUnanswered, AdminUnclear } from '../cluster/admin-client.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
-import { findCluster, NobodyAnswered } from '../cluster/find-cluster.ts'
-import type { Whereabouts } from '../cluster/find-cluster.ts'
+import { findCluster, inRounds, NobodyAnswered } from '../cluster/find-cluster.ts'
+import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { say } from '../output.ts'
 
@@ -114,6 +114,10 @@ function keyIn(file: string): Buffer {
 /** The first node that answers. */
 export async function nodeOf(where: Whereabouts): Promise<AdminClient> {
   const nodes = findCluster(where)
+  return inRounds(() => firstReady(nodes))
+}
+
+async function firstReady(nodes: readonly KnownNode[]): Promise<AdminClient> {
   const errors: unknown[] = []
   for (const { admin } of nodes) {
     try {
