@@ -1,10 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { failureOf } from '../../src/cli/failure.ts'
 import { program } from '../../src/cli/program.ts'
@@ -38,14 +39,14 @@ async function printed(...command: Parameters<typeof run>): Promise<any> {
   return JSON.parse(out)
 }
 
-/** The address of a proxy that loses the answer to one request for each of `losses`. The test fails if one is left. */
-async function losing(losses: readonly RegExp[], to = node): Promise<string> {
+/** The address of a proxy that loses the answer to one request for each of `losses`. The test fails if one is left. `spared`: so many that match get through first. */
+async function losing(losses: readonly RegExp[], to = node, spared = 0): Promise<string> {
   const left = [...losses]
   const proxy = createServer((asked, reply) => {
     const { method, url, headers } = asked
     const passed = request(`http://${to.admin}${url}`, { method, headers }, (answer) => {
       const at = left.findIndex((it) => it.test(`${method} ${url}`))
-      if (at < 0 || answer.statusCode !== 200)
+      if (at < 0 || answer.statusCode !== 200 || spared-- > 0)
         return void answer.pipe(reply.writeHead(answer.statusCode!, answer.headers))
       left.splice(at, 1)
       answer.resume()
@@ -141,4 +142,29 @@ test('so does a user, who is in their group again', async () => {
   expect(await printed(restore, admin)).toMatchObject({ joined: [group] })
   expect(await printed('users show bert')).toMatchObject({ state: 'ok' })
   expect(await run(restore)).toMatchObject({ exit: 'refused' })
+})
+
+test('users export goes on, also if its first connection breaks', async () => {
+  const file = join(dir, 'anna.gz')
+  const admin = await losing([/users\/anna/, /topics\/.*messages/])
+  await printed(`users export anna --out ${file}`, admin)
+  expect(String(gunzipSync(readFileSync(file)))).toContain('hello')
+})
+
+test('users erase goes on', async () => {
+  await printed('admin create carl')
+  await printed('users erase carl --yes', await losing([/suspend/, /DELETE .*users/]))
+  expect(await run('users show carl')).toMatchObject({ exit: 'refused' })
+})
+
+test('nodes --watch says that nobody answers, and goes on', async () => {
+  const admin = await losing([/nodes/, /nodes/], node, 1)
+  // Nothing else ends it in this process.
+  vi.mocked(process.stdout.write)
+    .mockImplementationOnce(() => true)
+    .mockImplementationOnce(() => {
+      throw new Error('the second report')
+    })
+  expect(await run('nodes --watch', admin)).toMatchObject({ says: 'the second report' })
+  expect(process.stderr.write).toHaveBeenCalledWith(expect.stringContaining('no node answered'))
 })

@@ -5,7 +5,7 @@ import { ConfigRefused } from '../../config/cluster-file.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { AdminRefused, refusesToken } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
-import { askAll, NobodyAnswered, reasonOf, reasonsOf } from './find-cluster.ts'
+import { askAll, inRounds, NobodyAnswered, reasonOf, reasonsOf } from './find-cluster.ts'
 import type { KnownNode } from './find-cluster.ts'
 import { askForNodes, fullTargets, stayingFirst, unledPartitions } from './members.ts'
 
@@ -111,7 +111,7 @@ export class ClusterChange {
    */
   ask<T>(request: (admin: AdminClient) => Promise<T>): Promise<T> {
     const began = performance.now()
-    return this.#throughSilence(() => this.#askSince(began, request))
+    return this.#throughSilence(() => inRounds(() => this.#askSince(began, request)))
   }
 
   async #askSince<T>(began: number, request: (admin: AdminClient) => Promise<T>): Promise<T> {

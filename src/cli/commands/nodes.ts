@@ -3,7 +3,7 @@ import type { MemberProgress, NodesReport } from '../../admin/facts.ts'
 import { ClusterChange, memberPatienceMs, RemovalUnconfirmed } from '../cluster/change-cluster.ts'
 import { fewCopies, lackedFiles, moreNodes } from '../cluster/too-few-copies.ts'
 import { removeEdgesOf } from '../cluster/edges-beside.ts'
-import { askAll, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
+import { askAll, findCluster, NobodyAnswered, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { askForNodes, fullTargets, unledPartitions } from '../cluster/members.ts'
 import { Replacement } from '../cluster/replacement.ts'
@@ -128,20 +128,41 @@ export const nodesCommand: CommandModule<object, Asked & { watch: boolean }> = {
       .option('json', jsonOption) as never,
   handler: async (argv) => {
     const nodes = findCluster(argv)
-    let last = ''
-    for (;;) {
-      const report = await askForNodes(nodes)
-      const text = argv.json
-        ? JSON.stringify(report)
-        : [shown(report), ...fullTargets(report)].join('\n')
-      if (argv.watch && process.stdout.isTTY && !argv.json) print(`\x1b[2J\x1b[H${text}`)
-      else if (argv.json && !argv.watch) printJson(report)
+    const first = await askForNodes(nodes)
+    if (argv.watch) await watch(nodes, first, argv.json)
+    else if (argv.json) printJson(first)
+    else print(reportText(first))
+  },
+}
+
+function reportText(report: NodesReport): string {
+  return [shown(report), ...fullTargets(report)].join('\n')
+}
+
+/** Shows each report that differs from the one before, until Ctrl-C. Nodes that do not answer may come back. */
+async function watch(
+  nodes: readonly KnownNode[],
+  first: NodesReport,
+  json: boolean,
+): Promise<never> {
+  let found: NodesReport | NobodyAnswered = first
+  let last = ''
+  for (;;) {
+    if (found instanceof NobodyAnswered) {
+      if (found.message !== last) say(found.message)
+      last = found.message
+    } else {
+      const text = json ? JSON.stringify(found) : reportText(found)
+      if (process.stdout.isTTY && !json) print(`\x1b[2J\x1b[H${text}`)
       else if (text !== last) print(text)
       last = text
-      if (!argv.watch) return
-      await new Promise((go) => setTimeout(go, watchEveryMs))
     }
-  },
+    await new Promise((go) => setTimeout(go, watchEveryMs))
+    found = await askForNodes(nodes).catch((error: unknown) => {
+      if (error instanceof NobodyAnswered) return error
+      throw error
+    })
+  }
 }
 
 /** Prints the command for the node that is to take the place of `name`. Returns the id of its token. */
