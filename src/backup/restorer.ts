@@ -80,6 +80,7 @@ export class Restorer {
   readonly #runs = new Map<GroupId, { readonly run: string; readonly term: Term }>()
   /** A restore has finished, and none has been prepared since. A partition may be empty all the same. */
   #isOpened = false
+  #finishing: Promise<GroupId[]> | null = null
 
   constructor(deps: RestorerDeps) {
     this.#deps = deps
@@ -149,8 +150,16 @@ export class Restorer {
     return true
   }
 
-  /** Takes away the marks of the restore. Returns the partitions that this node serves then. */
-  async finish(): Promise<GroupId[]> {
+  /**
+   * Takes away the marks of the restore. Returns the partitions that this node serves then. A request that is repeated meanwhile
+   * shares the work: it would begin a partition's term anew while people write there.
+   */
+  finish(): Promise<GroupId[]> {
+    this.#finishing ??= this.#finish().finally(() => (this.#finishing = null))
+    return this.#finishing
+  }
+
+  async #finish(): Promise<GroupId[]> {
     this.#isOpened = true
     const unmark = encodeEffects([{ key: restoringKey, value: null }])
     // All at once: one sync of the disk is enough for them.

@@ -155,6 +155,13 @@ test('a node says within 10 s that 4,096 partitions are empty, also if each read
 })
 
 describe('a restore', () => {
+  test('opens each partition once, also if it is told again while it finishes', async () => {
+    for (const id of ids) await put(id, [mark])
+    const before = world.groups[1]!.committed
+    expect(await settled(Promise.all([restorer.finish(), restorer.finish()]))).toEqual([ids, ids])
+    expect(world.groups[1]!.committed).toBe(before + 1)
+  })
+
   test('into an empty cluster: people find everything, and go on', async () => {
     expect(await settled(restorer.prepare('backup 1'))).toEqual([ids, [], []])
     for (const id of ids) await put(id, [mark, ...backup.get(id)!])
