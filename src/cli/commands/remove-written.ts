@@ -27,17 +27,17 @@ export async function removeWritten(
 /** Removes a user's reactions and scheduled messages from a topic that is there. */
 export async function removeTraces(uid: string, topic: string, where: Whereabouts): Promise<void> {
   const path = ['topics', topic, 'traces', uid]
-  await askPeople(where, async (admin) => {
-    try {
-      let below = await admin.people<number | true>('DELETE', path)
-      while (below !== true)
-        below = await admin.people('DELETE', path, { query: { below: String(below) } })
-    } catch (error) {
-      // So answers an owner of 0.3.8, which does not know the request.
-      if (!(error instanceof AdminRefused && error.code === 'no-such-topic')) throw error
-      const says =
-        'reactions and scheduled messages are still there. Upgrade all nodes, and repeat this'
-      throw new AdminRefused(error.code, says)
-    }
-  })
+  // Each step is asked for by itself, so that a repetition does not begin with the first.
+  const step = (query: Record<string, string>) =>
+    askPeople(where, (admin) =>
+      admin.people<number | true>('DELETE', path, { query }).catch((error: unknown) => {
+        // So answers an owner of 0.3.8, which does not know the request.
+        if (!(error instanceof AdminRefused && error.code === 'no-such-topic')) throw error
+        const says =
+          'reactions and scheduled messages are still there. Upgrade all nodes, and repeat this'
+        throw new AdminRefused(error.code, says)
+      }),
+    )
+  let below = await step({})
+  while (below !== true) below = await step({ below: String(below) })
 }
