@@ -24,10 +24,11 @@ let appKey: string
 /** Anna's group. Its only message has a file of two parts. */
 let group: string
 let out = ''
+let err = ''
 
 /** `data`: the name of the node's folder. */
 function run(line: string, admin = node.admin, data = 'n1') {
-  out = ''
+  out = err = ''
   const secret = ['--secret-file', join(dir, data, 'secret')]
   const words = [...line.replace('PLACE', place).split(' '), '--admin', admin, ...secret, '--json']
   return failureOf(() => program(words).parseAsync())
@@ -77,7 +78,7 @@ async function post(path: string, body: object): Promise<any> {
 }
 
 beforeAll(async () => {
-  vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  vi.spyOn(process.stderr, 'write').mockImplementation((text) => ((err += String(text)), true))
   vi.spyOn(process.stdout, 'write').mockImplementation((text) => ((out += String(text)), true))
   node = await startNode({ data: join(dir, 'n1'), options })
   appKey = await node.newAppKey()
@@ -160,11 +161,24 @@ test('users erase goes on', async () => {
 test('nodes --watch says that nobody answers, and goes on', async () => {
   const admin = await losing([/nodes/, /nodes/], node, 1)
   // Nothing else ends it in this process.
-  vi.mocked(process.stdout.write)
+  vi.spyOn(process.stdout, 'write')
     .mockImplementationOnce(() => true)
     .mockImplementationOnce(() => {
       throw new Error('the second report')
     })
   expect(await run('nodes --watch', admin)).toMatchObject({ says: 'the second report' })
-  expect(process.stderr.write).toHaveBeenCalledWith(expect.stringContaining('no node answered'))
+  expect(err).toContain('no node answered')
 })
+
+test.for(['app', 'invite', 'token'])(
+  '%s new is not repeated, and says how to check',
+  async (what) => {
+    const count = async () => Object.values<unknown[]>(await printed(`${what} list`))[0]!.length
+    const before = await count()
+    expect(await run(`${what} new`, await losing([/POST/]))).toMatchObject({
+      exit: 'unreachable',
+      says: expect.stringMatching(`flotilla ${what} list.*flotilla ${what} revoke`),
+    })
+    expect(await count()).toBe(before + 1)
+  },
+)

@@ -13,10 +13,9 @@ import { mattermostLines, writeFolder } from './old-exports.ts'
 
 vi.mock('../../src/cli/commands/people-call.ts', () => ({
   jsonOption: {},
-  askPeople: async (_: unknown, ask: (admin: object) => unknown) => {
-    const app = { id: 'app', key: 'key' }
-    return ask({ people: (method: string) => (method === 'GET' ? [app] : app) })
-  },
+  newApp: async () => ({ id: 'app', key: 'key' }),
+  askPeople: async (_: unknown, ask: (admin: object) => unknown) =>
+    ask({ people: () => [{ id: 'app' }] }),
 }))
 
 const folder = mkdtempSync(join(tmpdir(), 'import-command-'))

@@ -6,8 +6,9 @@ import { CommandFailed } from '../exit-codes.ts'
 import { AdminRefused, refusesToken } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
 import { askAll, inRounds, NobodyAnswered, reasonOf, reasonsOf } from './find-cluster.ts'
-import type { KnownNode } from './find-cluster.ts'
+import type { KnownNode, NodeAnswer } from './find-cluster.ts'
 import { askForNodes, fullTargets, stayingFirst, unledPartitions } from './members.ts'
+import { sentChanges } from './sent-changes.ts'
 
 /** Shows people how a wait goes on. */
 export interface ProgressListener {
@@ -112,6 +113,32 @@ export class ClusterChange {
   ask<T>(request: (admin: AdminClient) => Promise<T>): Promise<T> {
     const began = performance.now()
     return this.#throughSilence(() => inRounds(() => this.#askSince(began, request)))
+  }
+
+  /**
+   * As `ask`, for a request that makes a new secret each time. It is repeated only while it has surely made none: nobody would know
+   * of the first. `command`: the one that lists and revokes them.
+   */
+  async makeOnce<T>(
+    command: 'app' | 'invite' | 'token',
+    request: (admin: AdminClient) => Promise<T>,
+  ): Promise<T> {
+    const answer = await this.ask(async (admin): Promise<NodeAnswer<T>> => {
+      const { inDoubt } = sentChanges
+      try {
+        return { value: await request(admin) }
+      } catch (error) {
+        if (sentChanges.inDoubt === inDoubt) throw error
+        const why = error instanceof AdminRefused ? 'no leader has confirmed it' : reasonOf(error)
+        return { error: `${admin.address}: ${why}` }
+      }
+    })
+    if ('value' in answer) return answer.value
+    throw new CommandFailed(
+      'unreachable',
+      `the answer is lost, so it is not known whether the cluster has made it (${answer.error}).\n` +
+        `If flotilla ${command} list shows a new one, nobody has its secret: flotilla ${command} revoke ID. Then run this command again`,
+    )
   }
 
   async #askSince<T>(began: number, request: (admin: AdminClient) => Promise<T>): Promise<T> {

@@ -1,12 +1,12 @@
 import type { CommandModule } from 'yargs'
 import { appScopes } from '../../admin/apps.ts'
-import type { AppRequest, KnownApp, NewApp } from '../../admin/apps.ts'
+import type { AppRequest, KnownApp } from '../../admin/apps.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { noteOption } from '../note-option.ts'
 import { printJson, printList, printNeeded, say } from '../output.ts'
 import { revokeCommand, unlessEnded } from './revoke.ts'
-import { askPeople, jsonOption, lastingName } from './people-call.ts'
+import { askPeople, jsonOption, lastingName, newApp } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { wholeNumber } from '../whole-number.ts'
 
@@ -45,7 +45,7 @@ const newCommand: CommandModule<object, NewArguments> = {
   handler: async ({ note, scope, as, rate, json, ...where }) => {
     const scopes = scope ?? (as === '' ? appScopes : ['send', 'read', 'groups'])
     const body = { note, scopes, as: as && (await lastingName(where, as)), perSecond: rate }
-    const made = await askPeople(where, (admin) => admin.people<NewApp>('POST', ['apps'], { body }))
+    const made = await newApp(where, body)
     if (json) return printJson(made)
     say(`It may ${made.scopes.join(', ')}; flotilla app revoke ${made.id} ends it.`)
     say('It is shown this once. The program sends it as "Authorization: Bearer …":\n')

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path'
 import { createSecureContext } from 'node:tls'
 import type { SecureContext } from 'node:tls'
 import type { CommandModule } from 'yargs'
-import type { AppRequest, KnownApp, NewApp } from '../../admin/apps.ts'
+import type { AppRequest, KnownApp } from '../../admin/apps.ts'
 import { isAddress } from '../../config/address.ts'
 import { loadCluster, noOverrides } from '../../config/config.ts'
 import { writeDurably } from '../../config/durable-file.ts'
@@ -19,7 +19,7 @@ import { clusterFileOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
-import { askPeople, jsonOption } from './people-call.ts'
+import { askPeople, jsonOption, newApp } from './people-call.ts'
 import { unlessEnded } from './revoke.ts'
 
 type ImportArguments = Whereabouts & {
@@ -330,7 +330,7 @@ async function keyFor(where: Whereabouts, progress: ImportProgress): Promise<Imp
     )
   }
   const body = { note, scopes, as: '', perSecond: 100_000 }
-  const made = await askPeople(where, (admin) => admin.people<NewApp>('POST', ['apps'], { body }))
+  const made = await newApp(where, body)
   await progress.knowApp(made)
   return made
 }

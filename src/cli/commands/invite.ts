@@ -40,7 +40,7 @@ const newCommand: CommandModule<object, Asked & { uses: number; valid: string; n
       throw new CommandFailed('usage', '--valid takes a number and s, m, h or d: 15m, 12h, 7d')
     }
     const { uses, note } = argv
-    const made = await new ClusterChange(findCluster(argv), silent).ask((admin) =>
+    const made = await new ClusterChange(findCluster(argv), silent).makeOnce('invite', (admin) =>
       admin.invite({ uses, validForMs, note }),
     )
     if (argv.json) {

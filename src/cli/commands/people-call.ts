@@ -1,3 +1,4 @@
+import type { AppRequest, NewApp } from '../../admin/apps.ts'
 import type { AccountFacts } from '../../chat/admin-views.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
@@ -16,6 +17,13 @@ export function askPeople<T>(
   request: (admin: AdminClient) => Promise<T>,
 ): Promise<T> {
   return new ClusterChange(findCluster(where), silent).ask(request)
+}
+
+/** Makes one key at most. Throws CommandFailed. */
+export function newApp(where: Whereabouts, body: AppRequest): Promise<NewApp> {
+  return new ClusterChange(findCluster(where), silent).makeOnce('app', (admin) =>
+    admin.people<NewApp>('POST', ['apps'], { body }),
+  )
 }
 
 /** What administrators see of a topic or user. Null: it cannot be read, which need not keep them from deleting it. */

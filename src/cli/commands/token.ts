@@ -99,7 +99,9 @@ export async function newJoin(
     throw new CommandFailed('usage', '--valid takes a number and s, m, h or d: 30s, 15m, 1h, 7d')
   }
   const commandWith = await joinCommand(nodes, leaving)
-  const made = await new ClusterChange(nodes, silent).ask((admin) => admin.newToken(validForMs))
+  const made = await new ClusterChange(nodes, silent).makeOnce('token', (admin) =>
+    admin.newToken(validForMs),
+  )
   return { made, join: commandWith(made.token) }
 }
 
