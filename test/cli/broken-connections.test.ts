@@ -170,15 +170,12 @@ test('nodes --watch says that nobody answers, and goes on', async () => {
   expect(err).toContain('no node answered')
 })
 
-test.for(['app', 'invite', 'token'])(
-  '%s new is not repeated, and says how to check',
-  async (what) => {
-    const count = async () => Object.values<unknown[]>(await printed(`${what} list`))[0]!.length
-    const before = await count()
-    expect(await run(`${what} new`, await losing([/POST/]))).toMatchObject({
-      exit: 'unreachable',
-      says: expect.stringMatching(`flotilla ${what} list.*flotilla ${what} revoke`),
-    })
-    expect(await count()).toBe(before + 1)
-  },
-)
+test.for(['app', 'invite', 'token'])('%s new says when it may have made two', async (what) => {
+  const count = async () => Object.values<unknown[]>(await printed(`${what} list`))[0]!.length
+  const before = await count()
+  expect(await run(`${what} new`, await losing([/POST/]))).toBeNull()
+  expect(err).toMatch(new RegExp(`flotilla ${what} list.*flotilla ${what} revoke`))
+  expect(await count()).toBe(before + 2)
+  await printed(`${what} new`)
+  expect(err).not.toContain('lost')
+})

@@ -21,16 +21,11 @@ let printed: unknown
 
 vi.mock('../../src/admin/admin-call.ts', async (original) => ({
   ...(await original<object>()),
-  // Only a change that has the token can be in doubt, so the nodes ask for it.
-  adminCall: async (address: string, call: AdminCall) =>
-    call.method !== 'GET' && call.adminToken === undefined
-      ? { code: 401, realm: 'c', body: { error: 'not-allowed' } }
-      : terminal.call(address, call),
+  adminCall: (address: string, call: AdminCall) => terminal.call(address, call),
 }))
 vi.mock('../../src/cli/cluster/find-cluster.ts', async (original) => ({
   ...(await original<object>()),
-  findCluster: () =>
-    ['1', '2', '3'].map((name) => ({ name, admin: new AdminClient(name, undefined, () => ['t']) })),
+  findCluster: () => ['1', '2', '3'].map((name) => ({ name, admin: new AdminClient(name) })),
 }))
 vi.mock('../../src/cli/output.ts', async (original) => ({
   ...(await original<object>()),

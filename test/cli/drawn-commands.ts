@@ -25,8 +25,8 @@ interface Given {
 }
 
 const admin = 'another'
-/** Each attempt does this anew (admin-endpoints.md), so each may have an entry. */
-const madeAnew = ['set password']
+/** Each attempt does these anew (admin-endpoints.md), so each may have an entry. */
+const madeAnew = ['set password', 'create app key', 'create invitation']
 const lookedAnew = ['read messages', 'delete reactions and scheduled']
 
 /**
@@ -223,7 +223,9 @@ export class DrawnCommands implements Story {
 /** `own`: what the audit log has of the command. */
 function wrongDeeds({ printed, failed }: Given, own: readonly AuditEntry[]): string[] {
   const found: string[] = []
-  if (new Set(own.map(({ whom }) => whom)).size > 1) found.push('has met two objects')
+  const objectOf = ({ what, whom, detail }: AuditEntry) =>
+    what.startsWith('create') && madeAnew.includes(what) ? detail : whom
+  if (new Set(own.map(objectOf)).size > 1) found.push('has met two objects')
   const once = own.filter(({ what }) => ![...madeAnew, ...lookedAnew].includes(what))
   if (once.length > 1) found.push('was carried out twice')
   if (printed?.changed !== undefined && printed.changed !== once.length > 0)

@@ -9,7 +9,6 @@ import type { EntityRequest } from '../../src/chat/ask.ts'
 import type { Invitation } from '../../src/chat/invitations.ts'
 import { newUserDefaults } from '../../src/chat/rights.ts'
 import { AdminRefused } from '../../src/cli/cluster/admin-client.ts'
-import { ClusterChange } from '../../src/cli/cluster/change-cluster.ts'
 import { findCluster } from '../../src/cli/cluster/find-cluster.ts'
 import { revokeToken } from '../../src/cli/commands/token.ts'
 import { program } from '../../src/cli/program.ts'
@@ -146,14 +145,6 @@ test('a node that has not heard of a token is no proof that it is revoked', asyn
   })
   const revoked = revokeToken([{ name: null, admin: behind }, knows!], id)
   await expect(revoked).rejects.toMatchObject({ exit: 'refused' })
-})
-
-test('a token is not made again if the node cannot say whether it is recorded', async () => {
-  loses = 'new-token'
-  const change = new ClusterChange(findCluster(where()), { progress() {} })
-  const made = change.makeOnce('token', (admin) => admin.newToken(3_600_000))
-  await expect(made).rejects.toThrow('flotilla token list')
-  expect(await listed('token')).toHaveLength(1)
 })
 
 function passNameToCarl(): void {

@@ -3,10 +3,11 @@ import { adminRefusals } from '../../admin/admin-refusals.ts'
 import type { MemberProgress, MemberReport, NodesReport } from '../../admin/facts.ts'
 import { ConfigRefused } from '../../config/cluster-file.ts'
 import { CommandFailed } from '../exit-codes.ts'
+import { say } from '../output.ts'
 import { AdminRefused, refusesToken } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
 import { askAll, inRounds, NobodyAnswered, reasonOf, reasonsOf } from './find-cluster.ts'
-import type { KnownNode, NodeAnswer } from './find-cluster.ts'
+import type { KnownNode } from './find-cluster.ts'
 import { askForNodes, fullTargets, stayingFirst, unledPartitions } from './members.ts'
 import { sentChanges } from './sent-changes.ts'
 
@@ -116,29 +117,21 @@ export class ClusterChange {
   }
 
   /**
-   * As `ask`, for a request that makes a new secret each time. It is repeated only while it has surely made none: nobody would know
-   * of the first. `command`: the one that lists and revokes them.
+   * As `ask`, for a request that makes a new secret each time. It tells people if an attempt whose answer is lost may have made
+   * another. `command`: the one that lists and revokes them.
    */
-  async makeOnce<T>(
+  async askForSecret<T>(
     command: 'app' | 'invite' | 'token',
     request: (admin: AdminClient) => Promise<T>,
   ): Promise<T> {
-    const answer = await this.ask(async (admin): Promise<NodeAnswer<T>> => {
-      const { inDoubt } = sentChanges
-      try {
-        return { value: await request(admin) }
-      } catch (error) {
-        if (sentChanges.inDoubt === inDoubt) throw error
-        const why = error instanceof AdminRefused ? 'no leader has confirmed it' : reasonOf(error)
-        return { error: `${admin.address}: ${why}` }
-      }
-    })
-    if ('value' in answer) return answer.value
-    throw new CommandFailed(
-      'unreachable',
-      `the answer is lost, so it is not known whether the cluster has made it (${answer.error}).\n` +
-        `If flotilla ${command} list shows a new one, nobody has its secret: flotilla ${command} revoke ID. Then run this command again`,
-    )
+    const { inDoubt } = sentChanges
+    const made = await this.ask(request)
+    if (sentChanges.inDoubt > inDoubt) {
+      say(
+        `An answer was lost, so flotilla ${command} list may show one more, whose secret nobody has. flotilla ${command} revoke ID removes it.`,
+      )
+    }
+    return made
   }
 
   async #askSince<T>(began: number, request: (admin: AdminClient) => Promise<T>): Promise<T> {

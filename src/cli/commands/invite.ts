@@ -40,8 +40,9 @@ const newCommand: CommandModule<object, Asked & { uses: number; valid: string; n
       throw new CommandFailed('usage', '--valid takes a number and s, m, h or d: 15m, 12h, 7d')
     }
     const { uses, note } = argv
-    const made = await new ClusterChange(findCluster(argv), silent).makeOnce('invite', (admin) =>
-      admin.invite({ uses, validForMs, note }),
+    const made = await new ClusterChange(findCluster(argv), silent).askForSecret(
+      'invite',
+      (admin) => admin.invite({ uses, validForMs, note }),
     )
     if (argv.json) {
       printJson({ ...made, expires: new Date(made.expiresAtMs).toISOString() })

@@ -19,9 +19,9 @@ export function askPeople<T>(
   return new ClusterChange(findCluster(where), silent).ask(request)
 }
 
-/** Makes one key at most. Throws CommandFailed. */
+/** Makes a key. Throws CommandFailed. */
 export function newApp(where: Whereabouts, body: AppRequest): Promise<NewApp> {
-  return new ClusterChange(findCluster(where), silent).makeOnce('app', (admin) =>
+  return new ClusterChange(findCluster(where), silent).askForSecret('app', (admin) =>
     admin.people<NewApp>('POST', ['apps'], { body }),
   )
 }

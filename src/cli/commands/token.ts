@@ -99,7 +99,7 @@ export async function newJoin(
     throw new CommandFailed('usage', '--valid takes a number and s, m, h or d: 30s, 15m, 1h, 7d')
   }
   const commandWith = await joinCommand(nodes, leaving)
-  const made = await new ClusterChange(nodes, silent).makeOnce('token', (admin) =>
+  const made = await new ClusterChange(nodes, silent).askForSecret('token', (admin) =>
     admin.newToken(validForMs),
   )
   return { made, join: commandWith(made.token) }
