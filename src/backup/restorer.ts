@@ -76,8 +76,11 @@ const overtaken =
  */
 export class Restorer {
   readonly #deps: RestorerDeps
-  /** The run that has marked a partition last. It counts in that term only: another leader may have seen a later one. */
-  readonly #runs = new Map<GroupId, { readonly run: string; readonly term: Term }>()
+  /**
+   * The run that has marked a partition last. It counts in that term only: another leader may have seen a later one. Null: the
+   * mark is being taken away, and a request that comes late must not put it back.
+   */
+  readonly #runs = new Map<GroupId, { readonly run: string | null; readonly term: Term }>()
   /** A restore has finished, and none has been prepared since. A partition may be empty all the same. */
   #isOpened = false
   #finishing: Promise<GroupId[]> | null = null
@@ -137,8 +140,9 @@ export class Restorer {
     if (next !== null && !(await this.#mayFollow(id, mark, next))) throw new Error(overtaken)
     const { term } = group
     const last = this.#runs.get(id)
-    if (next?.endsWith(completeSuffix) === false) this.#runs.set(id, { run, term })
-    else if (next !== null && last?.term === term && last.run !== run) throw new Error(overtaken)
+    if (next === null) this.#runs.set(id, { run: null, term })
+    else if (next?.endsWith(completeSuffix) === false) this.#runs.set(id, { run, term })
+    else if (last?.term === term && last.run !== run) throw new Error(overtaken)
     if (partition.isOwner) partition.follow(term, 0)
     const proposed = group.propose(entry, term)
     if ('error' in proposed) return 0

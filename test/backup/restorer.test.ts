@@ -162,6 +162,18 @@ describe('a restore', () => {
     expect(world.groups[1]!.committed).toBe(before + 1)
   })
 
+  test('stays finished if its last mark comes again while the marks are taken away', async () => {
+    const complete = { key: restoringKey, value: Buffer.from(completeMark('backup 1')) }
+    for (const id of ids) for (const it of [mark, complete]) await put(id, [it])
+    const finished = restorer.finish()
+    const late = restorer.put(1, encodeEffects([complete])).catch(String)
+    expect(await settled(Promise.all([finished, late]))).toEqual([
+      ids,
+      expect.stringContaining('another restore'),
+    ])
+    expect(restorer.unfinished()).toBeNull()
+  })
+
   test('into an empty cluster: people find everything, and go on', async () => {
     expect(await settled(restorer.prepare('backup 1'))).toEqual([ids, [], []])
     for (const id of ids) await put(id, [mark, ...backup.get(id)!])

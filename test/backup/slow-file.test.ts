@@ -46,6 +46,7 @@ test('but not for ever', async () => {
   const { sent, server } = await whileKept()
   for (let repetition = 0; repetition < 3; repetition++) {
     vi.advanceTimersByTime(3_600_000)
+    expect((await once(server, 'request'))[0].url).toBe('/healthz')
     await once(server, 'request')
   }
   vi.advanceTimersByTime(3_600_000)
@@ -76,6 +77,14 @@ async function onLine(
   asked.resume()
   return { ended, response, server }
 }
+
+test('a part is not tried again at a node that is silent on a new connection, too', async () => {
+  const { ended, server } = await onLine('GET')
+  vi.advanceTimersByTime(40_000)
+  await once(server, 'request')
+  vi.advanceTimersByTime(10_000)
+  expect(await ended).toContain('did not answer in 40000 ms')
+})
 
 test('a part of a restore may have a quarter of a line of 30 kB/s', async () => {
   const { ended, response, server } = await onLine('POST', new Uint8Array(4 * 1024 * 1024))

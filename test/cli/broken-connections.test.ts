@@ -119,7 +119,7 @@ test('but not for ever', async () => {
 
 test.for([
   ['rows', [/restores\/[^/]+$/, /partitions\/1/, /partitions\/2/, /finish/]],
-  ['files', [/at=0$/, /at=[1-9]\d*$/, /hash=/]],
+  ['files', [/at=0$/, /at=0$/, /at=0$/, /at=[1-9]\d*$/, /hash=/]],
 ] as const)('a restore goes on with %s', async ([data, losses]) => {
   const fresh = await startNode({ data: join(dir, data), options })
   onTestFinished(() => fresh.close())
@@ -179,3 +179,11 @@ test.for(['app', 'invite', 'token'])('%s new says when it may have made two', as
   await printed(`${what} new`)
   expect(err).not.toContain('lost')
 })
+
+test.for(['admin create carl', 'users reset-password carl'])(
+  '%s says that its password may be replaced',
+  async (line) => {
+    await printed(line, await losing([/POST/]))
+    expect(err).toContain('replaces this password')
+  },
+)

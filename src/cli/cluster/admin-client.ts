@@ -52,6 +52,8 @@ const lookEveryMs = 100
 
 /** A request for facts is sent so often if its connection breaks. Above: the node counts as not answering. */
 const factTries = 2
+/** So long a node that has let a request wait in vain has to show that it lives, ms. */
+const lifeSignMs = 10_000
 /** A change waits for the meta leader, and perhaps for another node in between, ms. */
 const changeTimeoutMs = 9_000
 /** To read the rows of a group may take so long, ms. */
@@ -168,6 +170,13 @@ export class AdminClient {
     return (await despiteBreaks(() => this.#change('POST', '/v1/purge'))) as PurgeReport
   }
 
+  /** False: it is silent on a new connection, too. */
+  async lives(): Promise<boolean> {
+    const call = { method: 'GET', path: '/healthz', timeoutMs: lifeSignMs } as const
+    const [reply] = await Promise.allSettled([this.#send(call, false)])
+    return reply.status === 'fulfilled'
+  }
+
   async purgeReport(): Promise<PurgeReport> {
     return (await this.#get('/v1/purge', [200])) as PurgeReport
   }
@@ -259,7 +268,7 @@ export class AdminClient {
   async #get(path: string, expected: readonly number[]): Promise<unknown> {
     // A node that has never answered has its time only once: commands that ask all nodes would be slow whenever one is down.
     const isRepeated = (error: unknown): boolean =>
-      isBreak(error) && (this.#isNode || (error as AdminUnanswered).silence === 'cut')
+      isBreak(error) && (this.#isNode || error.silence === 'cut')
     const ask = () => this.#call('GET', path, undefined, this.#timeoutMs)
     return (await this.#accepted(await despiteBreaks(ask, isRepeated, factTries), expected)).body
   }

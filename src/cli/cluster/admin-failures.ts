@@ -59,21 +59,21 @@ const maxTries = 4
 const breakPauseMs = 200
 
 /** Perhaps only the connection has failed. The node may have carried the request out. */
-export function isBreak(error: unknown): boolean {
+export function isBreak(error: unknown): error is AdminUnanswered {
   return error instanceof AdminUnanswered && ['cut', 'late'].includes(error.silence)
 }
 
 /** Repeats an attempt whose connection has broken, which must do no harm. It hears how many came `before` it. */
 export async function despiteBreaks<T>(
   attempt: (before: number) => Promise<T>,
-  isRepeated: (error: unknown) => boolean = isBreak,
+  isRepeated: (error: unknown) => boolean | Promise<boolean> = isBreak,
   tries = maxTries,
 ): Promise<T> {
   for (let before = 0; ; before++) {
     try {
       return await attempt(before)
     } catch (error) {
-      if (before + 1 >= tries || !isRepeated(error)) throw error
+      if (before + 1 >= tries || !(await isRepeated(error))) throw error
     }
     await pause(breakPauseMs)
   }

@@ -63,9 +63,10 @@ export function partsOf(admin: AdminClient) {
       }
     }
   }
-  /** As `despiteBreaks`. But the connections that `close` has cut are not made again. */
-  const repeating = <T>(attempt: (before: number) => Promise<T>, isRepeated = isBreak) =>
-    despiteBreaks(attempt, (error) => !isClosed && isRepeated(error))
+  /** The connections that `close` has cut are not made again, and a frozen node does not get its time four times. */
+  const mayHelp = async (error: unknown): Promise<boolean> =>
+    !isClosed && isBreak(error) && (error.silence === 'cut' || (await admin.lives()))
+  const repeating = <T>(attempt: (before: number) => Promise<T>) => despiteBreaks(attempt, mayHelp)
   return {
     callOnce,
     repeating,
@@ -252,7 +253,7 @@ export async function* fetchFile(
 }
 
 /**
- * Gives the bytes of a file to the nodes that keep it. `path`: of the restore. A node takes each part only once, so after a break
+ * Gives the bytes of a file to the nodes that keep it. `path`: of the restore. If the node has lost its place in the file after a break,
  * the file begins anew, and `parts` are read again.
  */
 export function sendFile(
@@ -270,17 +271,26 @@ export function sendFile(
   }).toString()
   const timeoutMs = partTimeoutMs + Math.ceil(file.size * keepByteMs)
   let hasBroken = false
-  const send = async (before: number): Promise<void> => {
-    hasBroken = before > 0
+  const post = (query: string, part: Uint8Array, ms?: number, mayBeThere = false) =>
+    to.repeating(async (before) => {
+      hasBroken ||= before > 0
+      await to.callOnce('POST', `${whole}?${query}`, part, ms).catch((error: unknown) => {
+        // A node refuses a part that it has already. If it had another reason, it refuses the next one, too.
+        if (!(mayBeThere && before > 0 && isFileRefusal(error))) throw error
+      })
+    })
+  const send = async (): Promise<void> => {
     let at = 0
     for await (const part of parts) {
-      await to.callOnce('POST', `${whole}?at=${at}`, part)
+      await post(`at=${at}`, part, undefined, true)
       at += part.length
     }
-    await to.callOnce('POST', `${whole}?at=${at}&${end}`, new Uint8Array(0), timeoutMs)
+    await post(`at=${at}&${end}`, new Uint8Array(0), timeoutMs)
   }
-  // The node may still work on the request of the broken connection, and that can spoil the next try.
-  const isSpoilt = (error: unknown): boolean =>
-    hasBroken && error instanceof AdminRefused && error.code === 'backup-failed'
-  return to.repeating(send, (error) => isBreak(error) || isSpoilt(error))
+  // The node may still work on the request of a broken connection, and that can spoil a later try, too.
+  return despiteBreaks(send, (error) => hasBroken && isFileRefusal(error))
+}
+
+function isFileRefusal(error: unknown): boolean {
+  return error instanceof AdminRefused && error.code === 'backup-failed'
 }

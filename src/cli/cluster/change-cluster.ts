@@ -118,19 +118,20 @@ export class ClusterChange {
 
   /**
    * As `ask`, for a request that makes a new secret each time. It tells people if an attempt whose answer is lost may have made
-   * another. `command`: the one that lists and revokes them.
+   * another. `kind`: the command that lists and revokes them, or `password`.
    */
   async askForSecret<T>(
-    command: 'app' | 'invite' | 'token',
+    kind: 'app' | 'invite' | 'token' | 'password',
     request: (admin: AdminClient) => Promise<T>,
   ): Promise<T> {
     const { inDoubt } = sentChanges
     const made = await this.ask(request)
-    if (sentChanges.inDoubt > inDoubt) {
-      say(
-        `An answer was lost, so flotilla ${command} list may show one more, whose secret nobody has. flotilla ${command} revoke ID removes it.`,
-      )
-    }
+    if (sentChanges.inDoubt === inDoubt) return made
+    say(
+      kind === 'password'
+        ? 'An attempt got no answer. If it still arrives, it replaces this password: then run flotilla users reset-password.'
+        : `An answer was lost, so flotilla ${kind} list may show one more, whose secret nobody has. flotilla ${kind} revoke ID removes it.`,
+    )
     return made
   }
 

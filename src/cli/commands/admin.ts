@@ -6,7 +6,7 @@ import type { AuditEntry } from '../../chat/audit.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { print, printJson, printList } from '../output.ts'
-import { askPeople, jsonOption } from './people-call.ts'
+import { askForPassword, askPeople, jsonOption } from './people-call.ts'
 import { showPassword, userCommand } from './users.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
@@ -22,7 +22,7 @@ const createCommand: CommandModule<object, PeopleArguments & { login: string }> 
   handler: async ({ login, json, ...where }) => {
     const body = { login: login.toLowerCase() }
     const key = randomUUID()
-    const made = await askPeople(where, (admin) =>
+    const made = await askForPassword(where, (admin) =>
       admin.people<NewPassword>('POST', ['administrators'], { body, key }),
     )
     showPassword(made, json)

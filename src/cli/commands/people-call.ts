@@ -1,4 +1,5 @@
 import type { AppRequest, NewApp } from '../../admin/apps.ts'
+import type { NewPassword } from '../../admin/people.ts'
 import type { AccountFacts } from '../../chat/admin-views.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
@@ -17,6 +18,14 @@ export function askPeople<T>(
   request: (admin: AdminClient) => Promise<T>,
 ): Promise<T> {
   return new ClusterChange(findCluster(where), silent).ask(request)
+}
+
+/** For a request that makes a new password. Throws CommandFailed. */
+export function askForPassword(
+  where: Whereabouts,
+  request: (admin: AdminClient) => Promise<NewPassword>,
+): Promise<NewPassword> {
+  return new ClusterChange(findCluster(where), silent).askForSecret('password', request)
 }
 
 /** Makes a key. Throws CommandFailed. */

@@ -16,7 +16,7 @@ import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { eraseCommand } from './erase-user.ts'
-import { askPeople, jsonOption, lastingName, lookAt } from './people-call.ts'
+import { askForPassword, askPeople, jsonOption, lastingName, lookAt } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { smallRequestsAtOnce, TopicsUnreadable, visitWrittenIn, writtenBy } from './written-in.ts'
 import type { OtherVisits } from './written-in.ts'
@@ -175,7 +175,7 @@ const passwordCommand: CommandModule<object, PeopleArguments & { who: string; lo
   handler: async ({ who, login, json, ...where }) => {
     const user = await lastingName(where, who)
     const query = login === undefined ? {} : { login }
-    const made = await askPeople(where, (admin) =>
+    const made = await askForPassword(where, (admin) =>
       admin.people<NewPassword>('POST', ['users', user, 'password'], { query }),
     )
     showPassword(made, json)
