@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
@@ -59,14 +59,24 @@ const adminTimeoutMs = 5_000
 /** Without these limits, or the limits would be measured. */
 const benchOptions = {
   'max-subscriber-count': 100_000,
+  'rate-accounts-per-address': 0,
   'rate-connections-per-address': 0,
   'rate-messages-per-user': 0,
 } as const
+
+/** An older build refuses an option that it does not know, and has no such limit. */
+function benchOptionsOf(build: string | undefined): Partial<typeof benchOptions> {
+  const list = build === undefined ? undefined : join(build, 'docs', 'config.md')
+  if (list === undefined || !existsSync(list)) return benchOptions
+  const known = readFileSync(list, 'utf8')
+  return Object.fromEntries(Object.entries(benchOptions).filter(([name]) => known.includes(name)))
+}
 
 /** Opens a running cluster by its file, or starts a temporary one. */
 export async function openTarget(wish: TargetWish): Promise<BenchTarget> {
   if (wish.config !== undefined) return attached(wish.config)
   if (wish.dir !== undefined) return attached(join(wish.dir, clusterFileName))
+  const limits = benchOptionsOf(wish.build)
   const dir = mkdtempSync(join(wish.tmp ?? tmpdir(), 'flotilla-bench-'))
   say(`a temporary cluster of ${wish.nodes} starts in ${dir}`)
   const began = performance.now()
@@ -78,7 +88,7 @@ export async function openTarget(wish: TargetWish): Promise<BenchTarget> {
     dir,
     nodes: wish.nodes,
     // Older builds do not know this option.
-    options: { ...benchOptions, ...wish.options, ...(wish.edges && { edges: wish.edges }) },
+    options: { ...limits, ...wish.options, ...(wish.edges && { edges: wish.edges }) },
     pinned: wish.pin === true ? pinnedApart() : [],
     build: wish.build,
     runtime: wish.runtime,

@@ -64,7 +64,8 @@ export class BenchUsers {
   /** Makes a group that anybody may join, through `node`. Returns its name. */
   async newTopic(node: number): Promise<string> {
     const session = await this.connect(node, ownerUser)
-    const desc = '{"defacs":{"auth":"JRWPS","anon":"N"},"public":{"fn":"bench"}}'
+    const anon = this.#isAnonymous ? 'JRWPS' : 'N'
+    const desc = `{"defacs":{"auth":"JRWPS","anon":"${anon}"},"public":{"fn":"bench"}}`
     const topic = await patiently(() => session.newTopic(desc))
     session.close()
     return topic

@@ -118,5 +118,4 @@ export const crowdCommand = measurement(
     const result = await comeBack(target, accounts, settings)
     return { result, clean: result.withoutList === 0, show: () => showRow(result) }
   },
-  () => ({ options: { 'rate-accounts-per-address': 0 } }),
 )

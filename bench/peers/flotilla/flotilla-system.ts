@@ -24,7 +24,8 @@ export function flotillaSystem({ build, runtime, isTls = false }: FlotillaVarian
       const own = { config: undefined, dir: undefined, tmp: folder, keep: false }
       const target = await openTarget({ ...own, nodes, build, runtime, isTls })
       try {
-        const users = new BenchUsers(target.urls, Infinity)
+        // To hash the passwords of 1,000 subscribers would take longer than the round itself.
+        const users = BenchUsers.anonymous(target.urls, Infinity)
         const topic = await users.newTopic(0)
         // Each open connection has a user of its own, because publishers and subscribers join differently. Later rounds have the
         // same users: otherwise the group would grow.
