@@ -117,8 +117,8 @@ export class ClusterChange {
   }
 
   /**
-   * As `ask`, for a request that makes a new secret each time. It tells people if an attempt whose answer is lost may have made
-   * another. `kind`: the command that lists and revokes them, or `password`.
+   * As `ask`, for a request that makes a new secret each time. It tells people if an attempt whose
+   * answer is lost may have made another. `kind`: the command that lists and revokes them, or `password`.
    */
   async askForSecret<T>(
     kind: 'app' | 'invite' | 'token' | 'password',
