@@ -17,6 +17,8 @@ const maxIdleSockets = 16
 const skipBodyMs = 100
 /** So much of the time to make a connection does not count for its request, ms. */
 const maxConnectingMs = 2_000
+/** Of TLS 1.2; 1.3 has one. */
+const handshakeRoundTrips = 2
 /** Errors of a connection that the other side has ended. */
 const endedCodes: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE'])
 /** These say something about the program or the network. Other 4xx are about the request. */
@@ -52,17 +54,14 @@ interface Outgoing extends Pick<PostOptions, 'headers' | 'body' | 'withinMs' | '
 class Deadline {
   readonly beganAt = performance.now()
   readonly #late = new AbortController()
+  readonly #allowedMs: () => number
   #connectingMs = 0
   #timer: NodeJS.Timeout
 
   constructor({ withinMs, moreMs }: Pick<PostOptions, 'withinMs' | 'moreMs'>) {
-    const look = (): void => {
-      const gainedMs = Math.min(maxConnectingMs, this.#connectingMs) + (moreMs?.() ?? 0)
-      const leftMs = this.beganAt + withinMs + gainedMs - performance.now()
-      if (leftMs > 0) this.#timer = setTimeout(look, leftMs).unref()
-      else this.#late.abort()
-    }
-    this.#timer = setTimeout(look, withinMs).unref()
+    this.#allowedMs = () =>
+      withinMs + Math.min(maxConnectingMs, this.#connectingMs) + (moreMs?.() ?? 0)
+    this.#timer = setTimeout(this.#look, withinMs).unref()
   }
 
   get signal(): AbortSignal {
@@ -70,17 +69,27 @@ class Deadline {
   }
 
   follow(socket: Socket): void {
-    let stepAt = performance.now()
-    const stepped = (): void => {
-      const now = performance.now()
-      this.#connectingMs += now - stepAt
-      stepAt = now
+    if (!socket.connecting) return
+    const beforeMs = this.#connectingMs
+    const since = performance.now()
+    const giveBack = (times: number) => (): void => {
+      this.#connectingMs = beforeMs + times * (performance.now() - since)
+      this.#look()
     }
-    if (socket.connecting) socket.once('connect', stepped).once('secureConnect', stepped)
+    // TCP has taken one round trip. Until the handshake has ended, it is expected to take its own, too.
+    socket.once('connect', giveBack('encrypted' in socket ? 1 + handshakeRoundTrips : 1))
+    socket.once('secureConnect', giveBack(1))
   }
 
   end(): void {
     clearTimeout(this.#timer)
+  }
+
+  readonly #look = (): void => {
+    clearTimeout(this.#timer)
+    const leftMs = this.beganAt + this.#allowedMs() - performance.now()
+    if (leftMs > 0) this.#timer = setTimeout(this.#look, leftMs).unref()
+    else this.#late.abort()
   }
 }
 
