@@ -4,7 +4,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import { someAtOnce } from '../limits.ts'
 import { effectBytes, encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
-import { isEntityRow, restoringKey } from '../partition/rows.ts'
+import { isEntityRow, isNameRow, restoringKey } from '../partition/rows.ts'
 import type { PreparedRestore } from './backups.ts'
 import { filesAtOnce, partitionsAtOnce } from './create.ts'
 import type { BackupProgress } from './create.ts'
@@ -16,7 +16,7 @@ import { partBytes } from './part-size.ts'
 import type { Repository } from './repository.ts'
 import { ChangedRows } from './changed-rows.ts'
 import { completeMark } from './restorer.ts'
-import { countRow, rowsIn } from './row-facts.ts'
+import { countRow, keyText, rowsIn } from './row-facts.ts'
 
 /** An empty cluster that takes a backup. */
 export interface RestoreTarget {
@@ -74,6 +74,10 @@ export async function restoreBackup(
   await markAll(id)
   await to.prepare(id) // somebody else may have begun another restore at the same moment
   const gap = { by: leap ?? leapAfter(manifest.at, now), isExact: leap !== undefined, now }
+  // An entry may arrive after its repetition, so no row is written with two values.
+  const mended = new Set(mends?.rows.map(([, { key }]) => keyText(key)))
+  const isKept = ({ key }: Effect): boolean =>
+    isEntityRow(key) && !(isNameRow(key) && mended.has(keyText(key)))
   let done = 0
   await someAtOnce(partitionsAtOnce, [...partitions.entries()], async ([i, chunks]) => {
     const restored = new ChangedRows((name, rows) => leapRows(name, rows, gap))
@@ -85,7 +89,7 @@ export async function restoreBackup(
         counts.bytes += effectBytes(row)
       }
       // What partitions still have to tell each other comes last (new-places.ts).
-      await writer.write(restored.take(rows.filter(({ key }) => isEntityRow(key))))
+      await writer.write(restored.take(rows.filter(isKept)))
       listener.progress(counts, done, partitions.length)
     }
     await writer.write(restored.end())

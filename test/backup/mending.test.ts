@@ -24,7 +24,7 @@ import { encodeEffects } from '../../src/partition/effect.ts'
 import type { Effect } from '../../src/partition/effect.ts'
 import { decodeOutboxItem } from '../../src/partition/outbox.ts'
 import { entityKey, entityOf, outboxItemKey } from '../../src/partition/rows.ts'
-import { rowKey, rowKeyOffset } from '../../src/partition/rows.ts'
+import { isNameRow, rowKey, rowKeyOffset } from '../../src/partition/rows.ts'
 import { accountOf } from '../../src/session/external-ids.ts'
 import { isNobodysPassword, isPassword } from '../../src/session/password.ts'
 import { step } from '../chat/commands.ts'
@@ -91,11 +91,13 @@ async function restored(w: World, count = 4, underWay: OutboxItem[] = [], isResc
   const back = new World()
   const names = new Map([...w.rows.keys()].map((name) => [keyText(entityKey(name)), name]))
   const mail: OutboxItem[] = []
+  const nameRows: string[] = []
   const to: RestoreTarget = {
     prepare: async () => ({ partitions: count, isComplete: false }),
     async put(partition, entry) {
       for (const { key: whole, value } of rowsIn(entry)) {
         if (whole[0] === outboxItemKey(1, 1)[0]) mail.push(decodeOutboxItem(value!))
+        if (isNameRow(whole)) nameRows.push(keyText(whole))
         const name = names.get(keyText(entityOf(whole)))
         if (name === undefined || partitionOf(name, count) !== partition) continue
         const [table, key] = [whole[rowKeyOffset - 1]!, whole.subarray(rowKeyOffset)]
@@ -108,6 +110,7 @@ async function restored(w: World, count = 4, underWay: OutboxItem[] = [], isResc
     file: async () => undefined,
   }
   await restoreBackup(backup.usable, from, to, { places, mends, now: w.now }, quiet)
+  expect(nameRows, 'an entry that comes late must not undo a mend').toEqual([...new Set(nameRows)])
   for (const name of back.rows.keys()) ifReadable(() => back.open(name))
   // What this mail causes queues up behind it.
   for (const name of back.rows.keys()) back.late.add(name)
