@@ -24,7 +24,12 @@ test.for([
       response.writeHead(201).end()
     })
     const sender = new HttpSender({ allowsPrivate: true, perHost: 1, inAll: 1 })
-    onTestFinished(() => void (vi.useRealTimers(), sender.close(), server.close()))
+    // A request that was given up may still arrive, so the clock stays until the server has ended.
+    onTestFinished(async () => {
+      sender.close()
+      await once(server.close(), 'close')
+      vi.useRealTimers()
+    })
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const { port } = server.address() as AddressInfo
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
