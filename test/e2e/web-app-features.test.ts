@@ -85,6 +85,10 @@ test.runIf(hasBrowser)(
       await ben.page.locator('#controls button.positive').click()
       await ben.page.locator('.incoming').waitFor({ state: 'detached' })
       await ben.page.locator('#messages-panel').getByText('Are you there?').waitFor()
+      // Each hears the other. The app also throws if a call ends while it is still set up.
+      const hears = `document.querySelector('.call-party.peer :is(audio, video)')?.srcObject != null`
+      for (const { page } of [ann, ben])
+        await expect.poll(() => page.evaluate(hears), { timeout: 30_000 }).toBe(true)
       await ben.page.getByRole('button', { name: 'Hang up' }).click()
       await ann.page
         .locator('#messages-panel')
