@@ -1,4 +1,4 @@
-import { bench, describe } from 'vitest'
+import { test } from 'vitest'
 import type { ConfState } from '../src/raft/entry.ts'
 import type { Message } from '../src/raft/message.ts'
 import { Raft } from '../src/raft/raft.ts'
@@ -86,13 +86,14 @@ class Trio {
 
 const rounds = 1_000
 
-describe('three cores in one process', () => {
-  const batches = new Trio()
-  bench(`${rounds} × 64 proposals`, () => {
-    for (let i = 0; i < rounds; i++) batches.propose(64)
-  })
-  const single = new Trio()
-  bench(`${rounds} × 1 proposal`, () => {
-    for (let i = 0; i < rounds; i++) single.propose(1)
-  })
+test('three cores in one process', async ({ bench }) => {
+  const [batches, single] = [new Trio(), new Trio()]
+  await bench.compare(
+    bench(`${rounds} × 64 proposals`, () => {
+      for (let i = 0; i < rounds; i++) batches.propose(64)
+    }),
+    bench(`${rounds} × 1 proposal`, () => {
+      for (let i = 0; i < rounds; i++) single.propose(1)
+    }),
+  )
 })

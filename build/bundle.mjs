@@ -27,7 +27,7 @@ await build({
   bundle: true,
   platform: 'node',
   format: 'cjs',
-  target: 'node20.19',
+  target: 'node26',
   // The cached code of a script cannot load modules with import().
   supported: { 'dynamic-import': false },
   // Native code, and what finds its own files beside itself. Exporters of traces are not always installed, and few
@@ -49,7 +49,7 @@ await build({
     'msgpackr-extract',
     '@opentelemetry/exporter-trace-otlp-http',
     '@opentelemetry/resources',
-    '@opentelemetry/sdk-trace-base',
+    '@opentelemetry/sdk-trace',
   ],
   plugins: [levelBinding],
   // V8 keeps the text in memory, and twice as much of it if it has a letter beyond Latin-1, as comments have.

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** A property that fails prints its seed. */
 const seed = process.env['PROPERTY_SEED']

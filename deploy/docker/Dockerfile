@@ -1,12 +1,12 @@
 # Build from the root of the repository: docker build -f deploy/docker/Dockerfile -t flotilla .
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --no-audit --no-fund
 COPY . .
 RUN npm run build && npm prune --omit=dev
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 ENV NODE_ENV=production
 WORKDIR /opt/flotilla
 COPY --from=build /build/package.json ./

@@ -24,14 +24,12 @@ export function normalName(said: string): string {
   const name = ownText(said.toLowerCase())
   // To compose a long run of marks takes seconds.
   if (!/\p{M}/u.test(name) || tooManyMarks.test(name)) return name
-  return (
-    name
-      .replaceAll('i\u0307', 'i')
-      .normalize('NFC')
-      // The vowel "am" of Thai and Lao can be typed in two pieces, which NFC does not join.
-      .replaceAll(/\u0e4d([\u0e48-\u0e4b]?)\u0e32/g, '$1\u0e33')
-      .replaceAll(/\u0ecd([\u0ec8-\u0ecb]?)\u0eb2/g, '$1\u0eb3')
-  )
+  return name
+    .replaceAll('i\u0307', 'i')
+    .normalize('NFC')
+    // The vowel "am" of Thai and Lao can be typed in two pieces, which NFC does not join.
+    .replaceAll(/\u0e4d([\u0e48-\u0e4b]?)\u0e32/g, '$1\u0e33')
+    .replaceAll(/\u0ecd([\u0ec8-\u0ecb]?)\u0eb2/g, '$1\u0eb3')
 }
 
 /** True if a name has something invisible, or marks as no script writes them. */

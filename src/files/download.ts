@@ -1,5 +1,5 @@
-import fresh from 'fresh'
-import parseRange from 'range-parser'
+import { fresh } from 'fresh'
+import { combineRanges, parse as parseRange } from 'range-parser'
 import type { EntityRequest, EntityResponse, FileFacts, FoundFile } from '../chat/ask.ts'
 import { work } from '../edge/work-debts.ts'
 import type { ErrorCode } from '../errors.ts'
@@ -107,7 +107,7 @@ export class Downloads {
   async #answer(call: HttpCall, file: FileId, { file: facts, shown }: FoundFile): Promise<void> {
     const { request, response } = call
     const headers = headersOf(facts, shown, call.query.get('asatt') === '1')
-    if (fresh(request.headers, headers)) {
+    if (fresh(request.headers, { getHeader: (name) => headers[name] })) {
       response.writeHead(304, headers).end()
       return
     }
@@ -188,6 +188,8 @@ function headersOf(
 
 /** Characters of a Range header. Above: it is ignored. To join a thousand parts takes longer than a request pays for. */
 const maxRangeLength = 256
+/** A bit in the `code` of range-parser. Such a header is ignored, as RFC 9110 14.2 allows. */
+const malformedRange = 1
 
 /**
  * The requested part. A request for several parts gets the whole file. Null if the file has none of
@@ -199,12 +201,11 @@ function partOf({ request }: HttpCall, { size }: FileFacts, etag: string): Part 
   const condition = request.headers['if-range']
   if (range === undefined || (condition !== undefined && condition !== etag)) return whole
   if (range.length > maxRangeLength) return whole
-  // RFC 9110 14.1.2: the last 100 bytes of a shorter file are all of it. The library finds no such part.
-  const last = /^bytes=\s*-(\d+)$/.exec(range)?.[1]
-  if (last !== undefined && Number(last) >= size) return { ...whole, isRange: size > 0 }
-  const ranges = parseRange(size, range, { combine: true })
-  if (ranges === -1) return null
-  const only =
-    ranges === -2 || ranges.type !== 'bytes' || ranges.length !== 1 ? undefined : ranges[0]
-  return only === undefined ? whole : { from: only.start, to: only.end + 1, isRange: true }
+  const { code, type, ranges } = parseRange(size, range)
+  if (type !== 'bytes' || (code & malformedRange) !== 0) return whole
+  if (code !== 0 && ranges.length === 0) return null
+  const [only, ...more] = combineRanges(ranges)
+  return more.length > 0 || only === undefined
+    ? whole
+    : { from: only.start, to: only.end + 1, isRange: true }
 }

@@ -150,7 +150,10 @@ export class HttpSender {
     const headers = { 'user-agent': 'flotilla', ...Object.fromEntries(request.headers) }
     const outgoing = { method: request.method, headers, body: await request.text(), withinMs }
     return this.#exchange(request.url, outgoing, async (answer) => {
-      const named = Object.entries(answer.headers).map(([name, value]) => [name, String(value)])
+      const named = Object.entries(answer.headers).map(([name, value]): [string, string] => [
+        name,
+        String(value),
+      ])
       const body = await bodyOf(answer, maxAnswerBytes)
       return new Response(body || null, { status: answer.statusCode ?? 0, headers: named })
     })

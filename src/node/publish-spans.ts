@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Context, SpanStatusCode, Tracer } from '@opentelemetry/api'
-import type { BatchSpanProcessor, SpanExporter, SpanProcessor } from '@opentelemetry/sdk-trace-base'
+import type { BatchSpanProcessor, SpanExporter, SpanProcessor } from '@opentelemetry/sdk-trace'
 import { shownUrl } from '../config/url-password.ts'
 import type { SpanPort, TracedPublish } from '../edge/outgoing-publish.ts'
 import type { ErrorCode } from '../errors.ts'
@@ -20,7 +20,7 @@ const maxWaiting = 2_048
 const errorStatus: SpanStatusCode.ERROR = 2
 const packages = [
   '@opentelemetry/api',
-  '@opentelemetry/sdk-trace-base',
+  '@opentelemetry/sdk-trace',
   '@opentelemetry/exporter-trace-otlp-http',
   '@opentelemetry/resources',
 ]
@@ -117,7 +117,7 @@ export async function openSpanSource(
 ): Promise<SpanSource> {
   const [api, sdk, { OTLPTraceExporter }, { resourceFromAttributes }] = await Promise.all([
     import('@opentelemetry/api'),
-    import('@opentelemetry/sdk-trace-base'),
+    import('@opentelemetry/sdk-trace'),
     import('@opentelemetry/exporter-trace-otlp-http'),
     import('@opentelemetry/resources'),
   ]).catch((cause: unknown) => {
@@ -128,7 +128,7 @@ export async function openSpanSource(
   })
   let next: SpanIds | null = null
   const random = new sdk.RandomIdGenerator()
-  const provider = new sdk.BasicTracerProvider({
+  const provider = new sdk.TracerProvider({
     resource: resourceFromAttributes({ 'service.name': 'flotilla', 'service.instance.id': node }),
     spanProcessors: collectors.map((url) =>
       sending(sdk.BatchSpanProcessor, new OTLPTraceExporter({ url }), url, deps),
@@ -177,7 +177,7 @@ function sending(
     },
     shutdown: () => exporter.shutdown(),
   }
-  const batches = new Batches(logging, { maxQueueSize: maxWaiting })
+  const batches = new Batches({ exporter: logging, maxQueueSize: maxWaiting })
   return {
     onStart: () => {},
     onEnd: (span) => {

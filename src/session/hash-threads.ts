@@ -69,7 +69,7 @@ class HashThread {
       // An idle thread does not keep the process alive.
       if (this.#waiting.length === 0) worker.unref()
     })
-    worker.on('error', (error) => {
+    worker.on('error', (error: Error) => {
       this.#worker = null
       for (const { reject } of this.#waiting.splice(0)) reject(error)
     })

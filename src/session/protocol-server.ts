@@ -110,7 +110,7 @@ export class ProtocolServer implements ConnectionServer {
           this.#deps.services.timers.after(handshakeMs, () => socket.destroy())
         },
       })
-      socket.on('data', (bytes) => client?.heard(bytes))
+      socket.on('data', (bytes: Buffer) => client?.heard(bytes))
       socket.on('close', () => client?.gone(abnormal))
       this.#meter(socket, client, address)
     })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { findMends } from '../../src/backup/mending.ts'
 import { NewPlaces } from '../../src/backup/new-places.ts'
@@ -159,7 +159,7 @@ test('whatever people have done, and whatever is under way: without a loss the m
     maxLength: 30,
   })
   const late = fc.subarray([...users, team, chat, ...bensNames, 'tag:chess'])
-  const play = fc.asyncProperty(fc.boolean(), steps, late, async (isChannel, steps, late) => {
+  const play = fc.property(fc.boolean(), steps, late, async (isChannel, steps, late) => {
     const w = town(isChannel ? 'chn' : 'grp')
     w.shadowed = false
     signUp(w, carl, 'carl')

@@ -1,16 +1,16 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Latencies, median, quantileOf } from '../../bench/load/latencies.ts'
 import { isClean, Ledger } from '../../bench/load/ledger.ts'
 import { electionsIn, rise, valueIn } from '../../bench/cluster/node-metrics.ts'
 import { numberIn, numberOf, payload } from '../../bench/load/payload.ts'
 
-test('quantiles are right to the width of a bucket', () => {
+test('quantiles are right to the width of a bucket', async () => {
   const times = fc.array(fc.double({ min: 0.02, max: 60_000, noNaN: true }), {
     minLength: 1,
     maxLength: 200,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(times, fc.constantFrom(0.5, 0.9, 0.99, 1), (values, share) => {
       const latencies = new Latencies()
       for (const value of values) latencies.add(value)
@@ -30,9 +30,9 @@ test.for([
   expect(median(values)).toBe(middle)
 })
 
-test('a body carries its number through any envelope', () => {
+test('a body carries its number through any envelope', async () => {
   const numbers = fc.integer({ min: 0, max: 999_999_999 })
-  fc.assert(
+  await fc.assert(
     fc.property(numbers, fc.integer({ min: 11, max: 2_000 }), fc.string(), (n, bytes, text) => {
       const body = payload(n, bytes)
       expect(body).toHaveLength(bytes)

@@ -1,8 +1,8 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Unanswered } from '../../bench/load/unanswered.ts'
 
-test('each request is taken once by its number, in whatever order answers come, and unknown numbers take nothing', () => {
+test('each request is taken once by its number, in whatever order answers come, and unknown numbers take nothing', async () => {
   const step = fc.oneof(
     fc.constant('add'),
     fc.constant('add'),
@@ -10,7 +10,7 @@ test('each request is taken once by its number, in whatever order answers come, 
     fc.integer({ min: -1, max: 30 }),
     fc.constant(NaN),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 100, size: 'max' }), (steps) => {
       const unanswered = new Unanswered<number>(1)
       const waiting = new Set<number>()

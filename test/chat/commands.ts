@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Command, GetQuery, Json, SeqRange } from '../../src/chat/command.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { anna, ben, carl, chat, dora, saved, team } from './world.ts'

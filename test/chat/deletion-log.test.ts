@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { SeqRange } from '../../src/chat/command.ts'
 import {
@@ -26,8 +26,8 @@ const deletion = fc.record({
   length: fc.integer({ min: 1, max: 9 }),
 })
 
-test('what is hidden is counted as it is listed', () => {
-  fc.assert(
+test('what is hidden is counted as it is listed', async () => {
+  await fc.assert(
     fc.property(fc.array(deletion), fc.nat(70), fc.nat(70), (deletions, low, high) => {
       const log = new DeletionLog()
       for (const [i, { uid, low: from, length }] of deletions.entries()) {
@@ -41,9 +41,9 @@ test('what is hidden is counted as it is listed', () => {
   )
 })
 
-test('what is shown of some spans is what is not listed as hidden', () => {
+test('what is shown of some spans is what is not listed as hidden', async () => {
   const span = fc.tuple(fc.nat(70), fc.nat(9)).map(([low, length]): Span => [low, low + length])
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(deletion), fc.array(span).map(joinSpans), (deletions, asked) => {
       const log = new DeletionLog()
       for (const [i, { uid, low, length }] of deletions.entries())
@@ -74,10 +74,10 @@ test('of a long list of spans, what lies between those that are asked about is s
   expect(looked.size).toBeLessThan(100)
 })
 
-test('spans that are added to a long list are joined as all would be', () => {
+test('spans that are added to a long list are joined as all would be', async () => {
   const span = fc.tuple(fc.nat(80), fc.nat(5)).map(([low, length]): Span => [low, low + length])
   const spans = fc.array(span).map(joinSpans)
-  fc.assert(
+  await fc.assert(
     fc.property(spans, spans, (known, more) => {
       const all = joinSpans([...known, ...more])
       addSpans(known, more)
@@ -87,9 +87,9 @@ test('spans that are added to a long list are joined as all would be', () => {
   )
 })
 
-test('a log that is read in pages and trimmed hides the same from the first kept message on', () => {
+test('a log that is read in pages and trimmed hides the same from the first kept message on', async () => {
   const pages = fc.array(fc.array(deletion))
-  fc.assert(
+  await fc.assert(
     fc.property(pages, fc.array(fc.nat(70)), (all, trims) => {
       const log = new DeletionLog()
       let id = 0
@@ -185,9 +185,9 @@ test('when a topic remembers very many ranges, it takes only one at a time', () 
   expect(events[0]).toMatchObject({ delseq: [{ low: 50 }, { low: 1e6 + 1 }] })
 })
 
-test('after a fold the same is hidden, also by the rows, and nobody misses a deletion', () => {
+test('after a fold the same is hidden, also by the rows, and nobody misses a deletion', async () => {
   const step = fc.tuple(deletion, fc.constantFrom('add', 'add', 'fold', 'write', 'forget'))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { size: 'medium' }), (steps) => {
       const [plain, log] = [new DeletionLog(), new DeletionLog()]
       const rows = new Map<number, Row>()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Edits, maxEditsFollowed } from '../../src/chat/edits.ts'
 import type { Row } from '../../src/chat/entity.ts'
@@ -30,8 +30,8 @@ const messages = fc.array(fc.oneof(fc.constant(0), fc.nat(4), fc.nat(200)), {
   maxLength: 200,
 })
 
-test('edits go with their message, as a plain list of them says', () => {
-  fc.assert(
+test('edits go with their message, as a plain list of them says', async () => {
+  await fc.assert(
     fc.property(messages, someSpans, twoLists, someSpans, (backs, asked, lists, removed) => {
       const written = new Edits([])
       for (const [at, back] of backs.entries()) written.add(at + 1, replacing(at + 1 - back))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { FoundFile } from '../../src/chat/ask.ts'
 import { maxReleased, maxReleasedSpans } from '../../src/chat/attachments.ts'
@@ -271,12 +271,12 @@ test('a deleted file that an older version has restored can be deleted again', (
   expect(world.ask(usageOf(anna), { kind: 'file-usage' })).toEqual({ files: 0, bytes: 0 })
 })
 
-test('references are what is there, whatever is done', () => {
+test('references are what is there, whatever is done', async () => {
   const act = fc.oneof(
     fc.record({ files: fc.uniqueArray(fc.integer({ min: 1, max: 3 }), { maxLength: 2 }) }),
     fc.record({ low: fc.integer({ min: 1, max: 90 }), count: fc.integer({ min: 1, max: 70 }) }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 100 }), (acts) => {
       const world = people()
       chatting(world)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { MeRow } from '../../src/chat/ask.ts'
 import type { Command } from '../../src/chat/command.ts'
@@ -33,7 +33,7 @@ function leftChannel(before: readonly Command[]): World {
 const changedMembers = { kind: 'get', query: { what: ['sub'], sub: { ims: 1 } } } as const
 const asReader = { asChan: true }
 
-test('an admin cannot tell whether a former member reads the channel, or has', () => {
+test('an admin cannot tell whether a former member reads the channel, or has', async () => {
   const given = fc.constantFrom('N', 'JR', 'JW', 'JRP', 'JRWP', 'JRWPS').map(give)
   const wanted = fc.constantFrom('N', 'JR', 'JRW').map(want)
   const step = fc.oneof(
@@ -42,7 +42,7 @@ test('an admin cannot tell whether a former member reads the channel, or has', (
     fc.constantFrom('reads', 'stops reading', 'joins', 'takes no invitations'),
   )
   const past = fc.array(fc.oneof(given, wanted), { maxLength: 2 })
-  fc.assert(
+  await fc.assert(
     fc.property(past, fc.array(step, { maxLength: 5 }), (before, steps) => {
       const seenOf = (mayRead: boolean) => {
         const w = leftChannel(before)

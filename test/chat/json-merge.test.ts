@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Json } from '../../src/chat/command.ts'
 import {
@@ -40,8 +40,8 @@ const { json } = fc.letrec<{ json: Json; leaf: Json }>((tie) => ({
   ),
 }))
 
-test('merging is what the rule says', () => {
-  fc.assert(
+test('merging is what the rule says', async () => {
+  await fc.assert(
     fc.property(json, json, (base, change) => {
       const before = JSON.stringify(base)
       expect(mergeJson(base, change)).toEqual(twin(base, change))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BrokenInvariant } from '../../src/assert.ts'
 import {
@@ -16,8 +16,8 @@ const text = fc.oneof(
   fc.constant('x'.repeat(70_000)),
 )
 
-test('a message survives its row', () => {
-  fc.assert(
+test('a message survives its row', async () => {
+  await fc.assert(
     fc.property(
       fc.record({
         from: fc.constantFrom(anna, '' as const),

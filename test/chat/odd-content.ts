@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** An object that is neither a number nor a text, whatever asks. */
 const stubborn = { toString: 1, valueOf: 1 }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { maxSpansOfMembers } from '../../src/chat/deletion-log.ts'
 import { Edits, maxEditSpans, maxEdits } from '../../src/chat/edits.ts'
@@ -139,7 +139,7 @@ const step = fc.record({
   from: fc.option(fc.nat(150), { freq: 2 }),
 })
 
-test('what is remembered about edits is what a new owner would work out', () => {
+test('what is remembered about edits is what a new owner would work out', async () => {
   const check = fc.property(fc.array(step, { size: 'max', maxLength: 150 }), (steps) => {
     const edits = new Edits([])
     const there = new Map<number, number>()
@@ -169,7 +169,7 @@ test('what is remembered about edits is what a new owner would work out', () => 
       )
     }
   })
-  fc.assert(check, { numRuns: 20 })
+  await fc.assert(check, { numRuns: 20 })
 })
 
 test('edits that stay are not collected any more when aux.keep has ended', () => {

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { textFinder } from '../../src/chat/find-text.ts'
 import { plainText, shortened } from '../../src/chat/plain-text.ts'
@@ -62,14 +62,14 @@ test('a shortened text has as many characters as people count', () => {
   expect(shortened(`a${'\u0301'.repeat(5_000)}`, 4).length).toBeLessThan(1_100)
 })
 
-test('whatever a client writes is shown and searched, and never an error', () => {
+test('whatever a client writes is shown and searched, and never an error', async () => {
   const find = textFinder('text')!
   const isRead = fc.property(oddContent, fc.boolean(), (content, isShort) => {
     const text = plainText(content, isShort)
     expect(text === null || typeof text === 'string').toBe(true)
     find(JSON.stringify(content))
   })
-  fc.assert(isRead, { numRuns: 5_000 })
+  await fc.assert(isRead, { numRuns: 5_000 })
 })
 
 test('formats that all name the same long file or link do not multiply it', () => {

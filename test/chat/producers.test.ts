@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ProducerFloors, Producers, maxFloors, maxProducers } from '../../src/chat/producers.ts'
 import type { Write } from '../../src/chat/outcome.ts'
@@ -89,10 +89,10 @@ test('of an erased user neither producers nor a floor stay, also in a topic that
   expect(left.map(({ key }) => key.length)).toEqual([0]) // the floor for everybody
 })
 
-test('P3: the rows of a window say all that it knows, however many pages a batch touches', () => {
+test('P3: the rows of a window say all that it knows, however many pages a batch touches', async () => {
   const step = fc.oneof(fc.constant(1), fc.integer({ min: 1, max: 40 }), fc.constant(400))
   const batches = fc.array(fc.array(step, { maxLength: 40 }), { maxLength: 10 })
-  fc.assert(
+  await fc.assert(
     fc.property(batches, (all) => {
       const window = new ProducerWindow()
       const rows = new Map<number, Uint8Array>()

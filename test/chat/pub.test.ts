@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { marks } from '../../src/assert.ts'
 import type { Command, PubCommand } from '../../src/chat/command.ts'
@@ -212,7 +212,7 @@ test('without a key: the same again within a minute is known, unless it was dele
   expect([send('c'), send('d')]).toEqual([2, 2]) // each compared with what the next owner would do
 })
 
-test('whatever is sent again, and in whatever order, is stored once', () => {
+test('whatever is sent again, and in whatever order, is stored once', async () => {
   const sends = fc.array(
     fc.record({
       producer: fc.constantFrom('a', 'b'),
@@ -221,7 +221,7 @@ test('whatever is sent again, and in whatever order, is stored once', () => {
     }),
     { maxLength: 60, size: 'max' },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(sends, (list) => {
       const w = group()
       const twin = new Map<string, { seq: number; hash: number }>()

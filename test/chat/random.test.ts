@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { O } from '../../src/chat/access-mode.ts'
 import { decodeMember } from '../../src/chat/member.ts'
@@ -59,8 +59,8 @@ function check(w: World, name: string): void {
 
 const conversations = [team, chat, 'slf' + anna.slice(3), 'sys']
 
-test.each([false, true])('random commands, channel: %s', (channel) => {
-  fc.assert(
+test.each([false, true])('random commands, channel: %s', async (channel) => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 5, maxLength: 30 }), (steps) => {
       const w = start(channel)
       const seqs = new Map<string, number>()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
 import type { Row } from '../../src/chat/entity.ts'
@@ -46,12 +46,12 @@ const ofMessages = (rows: readonly Write[]): number[] =>
     .filter((seq) => seq > 0)
 const getReactions = { kind: 'get', query: { what: ['react'] } } as Command
 
-test('the latest reaction of a row is found without parsing it, whatever people react with', () => {
+test('the latest reaction of a row is found without parsing it, whatever people react with', async () => {
   const users = [anna, ben, carl]
   const tricky = fc.constantFrom('"', '\\', '",', '99999', ']]', `["${ben}",`, '👍')
   const val = fc.array(tricky, { minLength: 1, maxLength: 4 }).map((parts) => parts.join(''))
   const step = fc.tuple(fc.integer({ min: 1, max: 5 }), fc.constantFrom(...users), fc.option(val))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const reactions = new Reactions([])
       /** By message and user: the number of the reaction. */

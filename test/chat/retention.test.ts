@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { keptFrom, sweepOf, TimeMarks } from '../../src/chat/retention.ts'
 import { tables } from '../../src/chat/tables.ts'
@@ -104,10 +104,10 @@ describe('by age', () => {
     expect(seqs(w)).toEqual([6])
   })
 
-  test('nothing younger than the limit ever goes, whatever the limit was before', () => {
+  test('nothing younger than the limit ever goes, whatever the limit was before', async () => {
     const pause = fc.integer({ min: 0, max: 40_000 })
     const keepS = fc.constantFrom(0, 1, 10, 60, 600)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(pause, keepS), { maxLength: 120 }), (steps) => {
         const marks = new TimeMarks()
         const state = emptyHead()
@@ -196,8 +196,8 @@ describe('what readers are told', () => {
   })
 })
 
-test('CHAT-9: whatever is done, what is kept is there and what is trimmed is hidden', () => {
-  fc.assert(
+test('CHAT-9: whatever is done, what is kept is there and what is trimmed is hidden', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), (steps) => {
       const w = group(2)
       w.run(carl, team, { kind: 'sub' })
@@ -370,7 +370,7 @@ describe('by the members of a topic', () => {
   })
 })
 
-test('a topic knows the very moment from which a sweep has something to remove', () => {
+test('a topic knows the very moment from which a sweep has something to remove', async () => {
   const keepS = fc.constantFrom(0, 60, 600)
   const event = fc.record({ laterMs: fc.nat(50_000), keep: fc.option(keepS, { freq: 2 }) })
   const property = fc.property(keepS, fc.array(event, { size: 'medium' }), (ofCluster, events) => {
@@ -392,5 +392,5 @@ test('a topic knows the very moment from which a sweep has something to remove',
     }
     expect(changesAt(w.now + 1e9)).toBe(false)
   })
-  fc.assert(property)
+  await fc.assert(property)
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { maxSentAtOnce } from '../../src/chat/schedule.ts'
 import {
@@ -78,8 +78,8 @@ test('messages for the same time are sent in the order in which they were writte
   expect(texts(w)).toEqual(['"b"', '"c"', '"d"'])
 })
 
-test('messages are sent in the order of their times, however close those are', () => {
-  fc.assert(
+test('messages are sent in the order of their times, however close those are', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(fc.nat(3), fc.nat(300)), { maxLength: 12 }), (delays) => {
       const w = group()
       const start = w.now + minute

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   clipSpans,
@@ -32,8 +32,8 @@ function ids(spans: readonly Span[]): number[] {
   return spans.flatMap(([low, high]) => Array.from({ length: high - low }, (_, i) => low + i))
 }
 
-test('a delete request means exactly the union of its ranges', () => {
-  fc.assert(
+test('a delete request means exactly the union of its ranges', async () => {
+  await fc.assert(
     fc.property(fc.array(range, { maxLength: 5 }), (ranges) => {
       const spans = deleteSpans(ranges, seq)
       const expected = twin(ranges)
@@ -113,8 +113,8 @@ const spans = fc
   .array(fc.tuple(fc.nat(40), fc.integer({ min: 1, max: 6 })), { maxLength: 8 })
   .map((found) => joinSpans(found.map(([low, size]): Span => [low, low + size])))
 
-test('what lies outside of other spans, and the highest of that', () => {
-  fc.assert(
+test('what lies outside of other spans, and the highest of that', async () => {
+  await fc.assert(
     fc.property(spans, spans, spans, fc.nat(12), (asked, a, b, limit) => {
       const outside = (...lists: Span[][]): number[] =>
         ids(asked).filter((id) => !lists.some((list) => ids(list).includes(id)))

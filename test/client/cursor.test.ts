@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { BrokenInvariant } from '../../src/assert.ts'
 import { Cursor } from '../../src/client/cursor.ts'
@@ -137,7 +137,7 @@ describe('a cursor', () => {
     expect(seen).toEqual([1])
   })
 
-  test('whatever order, losses, repeats and deletions: each existing seq once, rising', () => {
+  test('whatever order, losses, repeats and deletions: each existing seq once, rising', async () => {
     const event = fc.oneof(
       fc.record({ kind: fc.constant('live' as const), lost: fc.boolean(), again: fc.boolean() }),
       fc.constant({ kind: 'reconnect' as const }),
@@ -146,7 +146,7 @@ describe('a cursor', () => {
       fc.constant({ kind: 'pause' as const }),
       fc.constant({ kind: 'go on' as const }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 20 }),
         fc.array(event, { maxLength: 300 }),

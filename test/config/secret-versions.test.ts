@@ -9,7 +9,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import {
   ClusterSecrets,
@@ -46,9 +46,9 @@ const someVersions = fc.array(
 const consistent = (found: SecretVersion[]): SecretVersion[] =>
   found.map((it) => ({ ...it, version: 1 + (it.secret[0]! >> 1) }))
 
-test('nodes know the same in the end, in whatever order they tell each other', () => {
-  fc.assert(
-    fc.property(someVersions, someVersions, someVersions, (...found) => {
+test('nodes know the same in the end, in whatever order they tell each other', async () => {
+  await fc.assert(
+    fc.property(fc.tuple(someVersions, someVersions, someVersions), (found) => {
       const [a, b, c] = found.map(consistent) as [SecretVersion[], SecretVersion[], SecretVersion[]]
       const one = mergeSecrets(mergeSecrets(a, b), c)
       expect(mergeSecrets(c, mergeSecrets(b, a))).toEqual(one)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { KeyWriter, groupRange, prefixRange, readU64 } from '../../src/store/keys.ts'
 import type { Op, Pair, RangeQuery, Store } from '../../src/store/store.ts'
@@ -146,7 +146,7 @@ export function storeConformance(name: string, create: () => Promise<StoreUnderT
 
     test('behaves like a sorted map', async () => {
       await fc.assert(
-        fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+        fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
           await under.store.deleteRange(everything)
           const model = new Map<string, string>()
           for (const one of steps) await play(under.store, model, one)

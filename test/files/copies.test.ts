@@ -4,7 +4,7 @@ import { open } from 'node:fs/promises'
 import type { FileHandle } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { Copies } from '../../src/files/copies.ts'
 import { CopyDisk } from '../../src/files/copy-disk.ts'
@@ -42,7 +42,7 @@ test('any part of a copy can be read, however it was written', async () => {
   const copies = await Copies.open(join(root, 'any'), 4)
   const size = fc.oneof(fc.constantFrom(0, 1, blockBytes, blockBytes * 6 + 1), fc.nat(700_000))
   await fc.assert(
-    fc.asyncProperty(size, fc.array(fc.nat(700_000)), fc.nat(), fc.nat(), async (n, cuts, a, b) => {
+    fc.property(size, fc.array(fc.nat(700_000)), fc.nat(), fc.nat(), async (n, cuts, a, b) => {
       const bytes = randomBytes(n)
       const within = cuts.filter((cut) => cut <= n)
       const reader = (await CopyReader.open(await written(copies, bytes, within)))!
@@ -67,7 +67,7 @@ test('a copy with any bit flipped, or cut short, is not taken for whole', async 
   const path = await written(copies, randomBytes(2_000), [])
   const good = readFileSync(path)
   await fc.assert(
-    fc.asyncProperty(fc.nat(good.length * 8 - 1), async (bit) => {
+    fc.property(fc.nat(good.length * 8 - 1), async (bit) => {
       const bad = Buffer.from(good)
       bad[bit >> 3]! ^= 1 << (bit & 7)
       writeFileSync(path, bad)

@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, expect, test, vi } from 'vitest'
 import { Copies } from '../../src/files/copies.ts'
 import { CopyDisk, inPieces, restAfter, sizeAfter, waitForTurn } from '../../src/files/copy-disk.ts'
@@ -38,8 +38,8 @@ test.each([
 const sizes = fc.integer({ min: 1, max: 1024 * kib })
 const times = fc.double({ min: 0, max: 1e4, noNaN: true })
 
-test('a copy uses a tenth of the time at most, or goes at the lowest rate, and slower only if the disk is', () => {
-  fc.assert(
+test('a copy uses a tenth of the time at most, or goes at the lowest rate, and slower only if the disk is', async () => {
+  await fc.assert(
     fc.property(sizes, times, fc.nat(100), (bytes, took, waiting) => {
       const rest = restAfter(bytes, took, 0)
       const atLowestRate = bytes / (4 * kib)
@@ -144,10 +144,10 @@ test('pieces of all copies are written one after the other, with rests between t
   expect(began, 'the third comes too late for this turn of the node').toEqual([0, 2 + all, 32])
 })
 
-test('of three neighbours exactly one begins pieces at any moment, each in its turn', () => {
+test('of three neighbours exactly one begins pieces at any moment, each in its turn', async () => {
   const nodes = fc.integer({ min: 1, max: 60_000 })
   const moments = fc.integer({ min: 0, max: 2e12 })
-  fc.assert(
+  await fc.assert(
     fc.property(nodes, moments, (first, now) => {
       const waits = [first, first + 1, first + 2].map((node) => waitForTurn(node, now))
       expect(waits.filter((ms) => ms === 0)).toHaveLength(1)
@@ -185,8 +185,8 @@ test('a piece that fails is reported, and the next one is written', async () => 
   expect(isWritten).toBe(true)
 })
 
-test('pieces are the chunk, cut', () => {
-  fc.assert(
+test('pieces are the chunk, cut', async () => {
+  await fc.assert(
     fc.property(fc.nat(800 * kib), (size) => {
       const chunk = Buffer.alloc(size, 'abc')
       const pieces = inPieces(chunk, 64 * kib)
@@ -216,7 +216,7 @@ test('a copy is the same whenever people begin and stop to write messages', asyn
   const copies = await Copies.open(join(root, 'changing'), 4, disk)
   const chunks = fc.array(fc.tuple(fc.nat(700 * kib), fc.boolean()), { maxLength: 12 })
   await fc.assert(
-    fc.asyncProperty(chunks, async (parts) => {
+    fc.property(chunks, async (parts) => {
       const writer = await copies.begin()
       const hash = createHash('sha256')
       for (const [size, logged] of parts) {

@@ -1,5 +1,5 @@
 import { connect } from 'node:net'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseTopicName } from '../../src/ids/topic-name.ts'
 import { userIdToBigInt } from '../../src/ids/user-id.ts'
@@ -95,7 +95,7 @@ test('golden frames: each request and its answer, byte by byte', async () => {
   socket.destroy()
 })
 
-test('whatever comes is read or ends the stream, and no more than one frame waits', () => {
+test('whatever comes is read or ends the stream, and no more than one frame waits', async () => {
   const some = fc.array(
     fc.oneof(
       fc.uint8Array({ maxLength: 40 }),
@@ -110,7 +110,7 @@ test('whatever comes is read or ends the stream, and no more than one frame wait
     ),
     { maxLength: 8 },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(some, (parts) => {
       const reader = new GoimFrameReader()
       let waiting = 0
@@ -132,7 +132,7 @@ test('any text is the name of a room or is not, and entering it is answered in a
     fc.string({ maxLength: 200 }).map((id) => `live://${id}`),
     fc.string({ maxLength: 12 }).map((id) => `grp://${id}`),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(rooms, (room) => {
       const topic = topicOfRoom(room)
       expect(topic === null || parseTopicName(topic) === topic).toBe(true)
@@ -140,7 +140,7 @@ test('any text is the name of a room or is not, and entering it is answered in a
   )
   const client = await open()
   expect((await client.ask(7, `{${auth}}`)).operation).toBe(8)
-  const entering = fc.asyncProperty(rooms, async (room) => {
+  const entering = fc.property(rooms, async (room) => {
     const { operation, body } = await client.ask(12, room)
     expect([operation, body]).toEqual([13, Buffer.from(room)])
   })
@@ -164,7 +164,7 @@ test('nobody logs in as somebody else, or with a token that was changed', async 
   )
   const calm = await open()
   await calm.ask(7, `{"mid":${own},${auth}}`)
-  const refused = fc.asyncProperty(others, async (json) => {
+  const refused = fc.property(others, async (json) => {
     const client = await open()
     client.write(frame(7, 1, json))
     await client.holds('the end', () => client.isClosed)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { midOf, readAuth, userOfMid } from '../../src/goim/auth.ts'
 import { empty, GoimFrameReader, maxBodyBytes, writeFrame } from '../../src/goim/frames.ts'
@@ -81,7 +81,7 @@ test('rooms are groups, and open groups', () => {
   }
 })
 
-test('frames that are split and joined anywhere are the same frames', () => {
+test('frames that are split and joined anywhere are the same frames', async () => {
   const frames = fc.array(
     fc.record({
       version: fc.integer({ min: 0, max: 0xffff }),
@@ -91,7 +91,7 @@ test('frames that are split and joined anywhere are the same frames', () => {
     }),
     { maxLength: 12 },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(frames, fc.array(fc.nat(2_000), { maxLength: 20 }), (sent, cuts) => {
       const stream = Buffer.concat(sent.map(writeFrame))
       const reader = new GoimFrameReader()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { NodeConfig } from '../../src/config/config.ts'
 import { TailLost } from '../../src/group/lost-tail.ts'
@@ -239,7 +239,7 @@ test.for([
   async ([nodes]) => {
     const rounds = fc.array(round, { minLength: 1, maxLength: 5 })
     await fc.assert(
-      fc.asyncProperty(fc.nat(), fc.constantFrom(10, 1_000), rounds, (seed, compactEvery, all) =>
+      fc.property(fc.nat(), fc.constantFrom(10, 1_000), rounds, (seed, compactEvery, all) =>
         new Run(nodes).play(seed, compactEvery, all),
       ),
       { numRuns },

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { loadSync } from '@grpc/proto-loader'
 import type { MethodDefinition } from '@grpc/proto-loader'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import {
@@ -35,7 +35,7 @@ const text = fc
 const count = fc.integer({ min: 1, max: 2 ** 31 - 1 })
 const flag = fc.constant(true)
 const json = fc
-  .jsonValue({ noUnicodeString: false })
+  .jsonValue({ stringUnit: 'binary' })
   .map((value) => JSON.parse(JSON.stringify(value)))
 const jsonMap = fc.dictionary(text, json, { minKeys: 1 })
 const secret = fc.uint8Array({ minLength: 1 }).map((bytes) => Buffer.from(bytes).toString('base64'))
@@ -163,17 +163,17 @@ const answers = {
   },
 }
 
-test.for(Object.entries(requests))('{%s} arrives as it was sent', ([verb, fields]) => {
+test.for(Object.entries(requests))('{%s} arrives as it was sent', async ([verb, fields]) => {
   const message = fc.record({ [verb]: some(fields), extra }, { requiredKeys: [verb] })
-  fc.assert(
+  await fc.assert(
     fc.property(message, (sent) => {
       expect(JSON.parse(request(JSON.stringify(sent)))).toEqual(sent)
     }),
   )
 })
 
-test.for(Object.entries(answers))('{%s} of the server, likewise', ([kind, fields]) => {
-  fc.assert(
+test.for(Object.entries(answers))('{%s} of the server, likewise', async ([kind, fields]) => {
+  await fc.assert(
     fc.property(some(fields), (said) => {
       expect(JSON.parse(answer(JSON.stringify({ [kind]: said })))).toEqual({ [kind]: said })
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { IdCipher } from '../../src/ids/cipher.ts'
 import { IdMint, isMintRefusal } from '../../src/ids/id-mint.ts'
@@ -29,10 +29,10 @@ describe('XTEA', () => {
     expect(cipher.decipher(id(hidden))).toEqual(id(plain))
   })
 
-  test('is a permutation under every key', () => {
+  test('is a permutation under every key', async () => {
     const half = fc.nat(0xffff_ffff)
     const key = fc.uint8Array({ minLength: 16, maxLength: 16 })
-    fc.assert(
+    await fc.assert(
       fc.property(key, half, half, (bytes, high, low) => {
         const cipher = new IdCipher(bytes)
         expect(cipher.decipher(cipher.encipher({ high, low }))).toEqual({ high, low })

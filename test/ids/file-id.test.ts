@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   fileBytes,
@@ -19,8 +19,8 @@ test('golden: bytes 0 to 15', () => {
   expect(fileUrl(file, '')).toBe(`/v0/file/s/${id}`)
 })
 
-test('an id, its bytes and its path say the same', () => {
-  fc.assert(
+test('an id, its bytes and its path say the same', async () => {
+  await fc.assert(
     fc.property(bytes, (some) => {
       const file = fileIdFromBytes(some)
       expect(isFileId(file)).toBe(true)

@@ -1,9 +1,9 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { numberFloor } from '../../src/ids/number-floor.ts'
 
-test('a floor leaves 2^52 numbers that a double holds exactly', () => {
-  fc.assert(
+test('a floor leaves 2^52 numbers that a double holds exactly', async () => {
+  await fc.assert(
     fc.property(fc.maxSafeNat(), (bootId) => {
       const floor = numberFloor(bootId)
       expect(floor >= 0 && Number.isSafeInteger(floor + 2 ** 52)).toBe(true)

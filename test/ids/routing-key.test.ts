@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { groupPrefix, isPartitionCount, maxPartitions } from '../../src/ids/group-id.ts'
 import { isNodeIndex } from '../../src/ids/node-index.ts'
@@ -23,8 +23,8 @@ describe('murmur3', () => {
     expect(murmur3(text, seed)).toBe(hash)
   })
 
-  test('text and its UTF-8 bytes hash alike', () => {
-    fc.assert(
+  test('text and its UTF-8 bytes hash alike', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), fc.nat(), (text, seed) => {
         expect(murmur3(text, seed)).toBe(murmur3Bytes(new TextEncoder().encode(text), seed))
       }),
@@ -43,8 +43,8 @@ describe('partition of a key', () => {
     expect([16, 64, 1024].map((count) => partitionOf(key, count))).toEqual([in16, in64, in1024])
   })
 
-  test('every key has one partition in 1..P, and halving P folds it', () => {
-    fc.assert(
+  test('every key has one partition in 1..P, and halving P folds it', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), fc.nat(12), (key, log) => {
         const count = 2 ** log
         const partition = partitionOf(key, count)

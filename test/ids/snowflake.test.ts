@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   Snowflake,
@@ -145,7 +145,7 @@ describe('never repeats (P7)', () => {
     { weight: 4, arbitrary: fc.record({ save: fc.boolean() }) },
   )
 
-  test('under any clock, any restarts, and saves that come late or not at all', () => {
+  test('under any clock, any restarts, and saves that come late or not at all', async () => {
     const oneRun = fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       let clock = now
       let saved = 0
@@ -171,7 +171,7 @@ describe('never repeats (P7)', () => {
         }
       }
     })
-    fc.assert(oneRun, { numRuns: 60 })
+    await fc.assert(oneRun, { numRuns: 60 })
   })
 
   test('a million ids on each of 3 machines, with clock steps and a restart: distinct', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   clientTopicName,
@@ -79,8 +79,8 @@ describe('what a client may call a topic', () => {
     expect(resolveTopic(clientName, alice)).toEqual(resolved)
   })
 
-  test('a name told to a receiver leads that receiver back to the topic', () => {
-    fc.assert(
+  test('a name told to a receiver leads that receiver back to the topic', async () => {
+    await fc.assert(
       fc.property(anyTopic, fc.boolean(), (name, asChan) => {
         const kind = kindOf(name)
         const receiver = kind === 'p2p' ? p2pUsers(name)[1] : (soleUser(name) ?? alice)
@@ -93,12 +93,12 @@ describe('what a client may call a topic', () => {
     )
   })
 
-  test('whatever a client says, the answer is a canonical name that it may reach', () => {
+  test('whatever a client says, the answer is a canonical name that it may reach', async () => {
     const text = fc.tuple(
       fc.constantFrom('usr', 'grp', 'chn', 'p2p', 'fnd', 'slf', 'me', 'sys', ''),
       fc.string({ unit: 'binary', maxLength: 24 }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(text, anyUser, ([prefix, rest], self) => {
         const resolved = resolveTopic(prefix + rest, self)
         if (!('name' in resolved)) return
@@ -134,8 +134,8 @@ describe('p2p', () => {
     expect(otherUser(p2p, bob)).toBe(alice)
   })
 
-  test('one name for two users, and the users from the name', () => {
-    fc.assert(
+  test('one name for two users, and the users from the name', async () => {
+    await fc.assert(
       fc.property(anyUser, anyUser, anyUser, (a, b, c) => {
         fc.pre(a !== b)
         const name = p2pName(a, b)
@@ -212,8 +212,8 @@ describe('topic key', () => {
     expect(topicFromKey(Buffer.from('ff' + hex, 'hex'), 1)).toBe(name)
   })
 
-  test('fixed width, one to one', () => {
-    fc.assert(
+  test('fixed width, one to one', async () => {
+    await fc.assert(
       fc.property(anyTopic, (name) => {
         const key = topicKey(name)
         expect(key.length).toBe(topicKeyBytes)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { isBase64url } from '../../src/ids/base64url.ts'
 import {
@@ -56,8 +56,8 @@ describe('user id', () => {
     expect(parseUserId('usrFYHpffQQIhI')).not.toBe('usrFYHpffQQIhE')
   })
 
-  test('agrees with Node base64url, in both directions', () => {
-    fc.assert(
+  test('agrees with Node base64url, in both directions', async () => {
+    await fc.assert(
       fc.property(anyId, (value) => {
         const user = userIdFromBigInt(value)
         expect(user).toBe(spelled(value))
@@ -67,11 +67,11 @@ describe('user id', () => {
     )
   })
 
-  test('any eleven characters of the alphabet give a canonical id, and again the same', () => {
+  test('any eleven characters of the alphabet give a canonical id, and again the same', async () => {
     const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
     const character = fc.constantFrom(...alphabet.split(''))
     const tail = fc.string({ unit: character, minLength: 11, maxLength: 11 })
-    fc.assert(
+    await fc.assert(
       fc.property(tail, (text) => {
         const user = parseUserId('usr' + text)
         const value = Buffer.from(text, 'base64url').readBigUInt64LE()
@@ -80,8 +80,8 @@ describe('user id', () => {
     )
   })
 
-  test('any text at all is read or refused, never misread', () => {
-    fc.assert(
+  test('any text at all is read or refused, never misread', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 20 }), (text) => {
         const user = parseUserId('usr' + text)
         if (user !== null) expect(isBase64url(text, 0, text.length)).toBe(true)
@@ -89,11 +89,11 @@ describe('user id', () => {
     )
   })
 
-  test('bytes are big-endian and sort as numbers do, unsigned', () => {
+  test('bytes are big-endian and sort as numbers do, unsigned', async () => {
     expect(userIdBytes(userIdFromBigInt(0x0102030405060708n))).toEqual(
       Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(anyId, anyId, (a, b) => {
         const [x, y] = [userIdFromBigInt(a), userIdFromBigInt(b)]
         const order = a < b ? -1 : a > b ? 1 : 0

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Checker } from '../../jepsen-lite/checker/checker.ts'
 import { defaultCheckOptions } from '../../jepsen-lite/checker/checker.ts'
@@ -21,8 +21,8 @@ export function property(
   const judged = (lines: readonly OpDraft[]): Judgement =>
     runCheckers(checkers, new History(story(lines)), { ...defaultCheckOptions, deliveryGrace: 0 })
 
-  test('a random legal execution is accepted', () => {
-    fc.assert(
+  test('a random legal execution is accepted', async () => {
+    await fc.assert(
       fc.property(fc.nat(1_000_000), (seed) => {
         const { result, verdicts } = judged(execution(seed))
         expect(verdicts.flatMap((verdict) => verdict.anomalies)).toEqual([])
@@ -32,9 +32,9 @@ export function property(
     )
   })
 
-  test.for(Object.entries(edits))('the same with one edit is rejected: %s', ([, edit]) => {
+  test.for(Object.entries(edits))('the same with one edit is rejected: %s', async ([, edit]) => {
     let edited = 0
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(1_000_000), (seed) => {
         const lines = edit(execution(seed), new Prng(seed))
         if (!lines) return

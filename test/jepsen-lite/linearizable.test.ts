@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { OpDraft } from '../../jepsen-lite/op.ts'
 import { History, returnTime } from '../../jepsen-lite/operations.ts'
@@ -291,9 +291,9 @@ function tinyLetters(choices: readonly Choice[]): OpDraft[] {
 test.for([
   ['texts that come again', tinyTexts],
   ['texts that are written once', tinyLetters],
-] as const)('kv search agrees with brute force on tiny histories: %s', ([, lined]) => {
+] as const)('kv search agrees with brute force on tiny histories: %s', async ([, lined]) => {
   const seen = { valid: 0, invalid: 0 }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(choice, { maxLength: 16 }), (choices) => {
       const lines = lined(choices)
       const expected = bruteForce(new History(story(lines)).operations, '') ? 'valid' : 'invalid'
@@ -306,9 +306,9 @@ test.for([
   expect(Math.min(seen.valid, seen.invalid)).toBeGreaterThan(200)
 })
 
-test('register search agrees with brute force on tiny histories', () => {
+test('register search agrees with brute force on tiny histories', async () => {
   const seen = { valid: 0, invalid: 0 }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(choice, { maxLength: 16 }), (choices) => {
       const lines = tinyHistory(choices)
       const expected = bruteForce(new History(story(lines)).operations) ? 'valid' : 'invalid'
@@ -334,9 +334,9 @@ test.for([
   },
 )
 
-test('a legal execution with one read changed is rejected', () => {
+test('a legal execution with one read changed is rejected', async () => {
   let edited = 0
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(1_000_000), fc.nat(), (seed, where) => {
       const lines = registerRun({
         clients: 4,

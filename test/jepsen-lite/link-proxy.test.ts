@@ -11,7 +11,7 @@ const served = new Set<Socket>()
 const server = createServer((socket) => {
   served.add(socket)
   socket.on('error', () => socket.destroy())
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     received.push(chunk)
     socket.write(chunk)
   })
@@ -44,7 +44,7 @@ class Client {
 
   constructor() {
     this.socket = connect(proxy.port, '127.0.0.1')
-    this.socket.on('data', (chunk) => (this.bytes = Buffer.concat([this.bytes, chunk])))
+    this.socket.on('data', (chunk: Buffer) => (this.bytes = Buffer.concat([this.bytes, chunk])))
     this.socket.on('error', (error: NodeJS.ErrnoException) => (this.error = error.code))
     this.socket.on('close', () => (this.closed = true))
     clients.push(this)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parted } from '../../jepsen-lite/client/page.ts'
 
@@ -60,8 +60,8 @@ const mixes = fc.record({
   turns: fc.array(fc.boolean(), { maxLength: 30 }),
 })
 
-test('a page and a stream without a fault are told apart, however they are mixed', () => {
-  fc.assert(
+test('a page and a stream without a fault are told apart, however they are mixed', async () => {
+  await fc.assert(
     fc.property(mixes, ({ place, ahead, limit, turns }) => {
       const top = place + ahead
       const page = Array.from({ length: Math.min(limit, top) }, (_, i) => top - i)
@@ -87,8 +87,8 @@ const faults = {
 
 test.for(Object.keys(faults) as (keyof typeof faults)[])(
   'a %s in the stream always shows',
-  (fault) => {
-    fc.assert(
+  async (fault) => {
+    await fc.assert(
       fc.property(mixes, fc.nat(), ({ place, limit, turns }, where) => {
         const page = Array.from({ length: Math.min(limit, place) }, (_, i) => place - i)
         const good = turns.map((_, i) => place + i + 1)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { kv } from '../../jepsen-lite/checker/kv.ts'
 import { linearizable } from '../../jepsen-lite/checker/linearizable.ts'
@@ -135,17 +135,20 @@ test.for([
   ['texts of which one may begin with another', texts((_, n) => String(n))],
   ['texts that come again, or are empty', texts((prng) => prng.pick(['', 'a', 'b', 'ab', 'c']))],
   ['names', names],
-] as const)('the search agrees with brute force on nearly legal histories: %s', ([, kind]) => {
-  const checker = linearizable(kind.model, 'search', '')
-  const seen = { valid: 0, invalid: 0 }
-  fc.assert(
-    fc.property(fc.noBias(fc.nat()), (seed) => {
-      const lines = execution(kind, seed)
-      const expected = fitsSomeOrder(lines, kind.initial) ? 'valid' : 'invalid'
-      seen[expected]++
-      expect(judge(checker, lines).result).toBe(expected)
-    }),
-    { numRuns: 1_000, seed: 7 },
-  )
-  expect(Math.min(seen.valid, seen.invalid)).toBeGreaterThan(100)
-})
+] as const)(
+  'the search agrees with brute force on nearly legal histories: %s',
+  async ([, kind]) => {
+    const checker = linearizable(kind.model, 'search', '')
+    const seen = { valid: 0, invalid: 0 }
+    await fc.assert(
+      fc.property(fc.noBias(fc.nat()), (seed) => {
+        const lines = execution(kind, seed)
+        const expected = fitsSomeOrder(lines, kind.initial) ? 'valid' : 'invalid'
+        seen[expected]++
+        expect(judge(checker, lines).result).toBe(expected)
+      }),
+      { numRuns: 1_000, seed: 7 },
+    )
+    expect(Math.min(seen.valid, seen.invalid)).toBeGreaterThan(100)
+  },
+)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { defaultCheckOptions } from '../../jepsen-lite/checker/checker.ts'
 import { models } from '../../jepsen-lite/checker/registry.ts'
@@ -100,8 +100,8 @@ const edits: Readonly<Record<string, Edit>> = {
   },
 }
 
-test('a random legal execution is accepted', () => {
-  fc.assert(
+test('a random legal execution is accepted', async () => {
+  await fc.assert(
     fc.property(fc.nat(1_000_000), (seed) => {
       const { result, verdicts } = judged(new SimulatedTopic(seed, 150).lines)
       expect(verdicts.flatMap((verdict) => verdict.anomalies)).toEqual([])
@@ -111,9 +111,9 @@ test('a random legal execution is accepted', () => {
   )
 })
 
-test.for(Object.entries(edits))('the same with one edit is rejected: %s', ([, edit]) => {
+test.for(Object.entries(edits))('the same with one edit is rejected: %s', async ([, edit]) => {
   let edited = 0
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(1_000_000), (seed) => {
       const lines = edit(new SimulatedTopic(seed, 150).lines, new Prng(seed))
       if (!lines) return

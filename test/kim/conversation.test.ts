@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
@@ -309,7 +309,7 @@ test('packets that lie, end early or were changed end their connection, and no o
     // The token, apart from the last character, which has bits to spare.
     fc.nat(token.length - 2).map((at) => change(bodyAt + at, 1)),
   )
-  const ends = fc.asyncProperty(broken, async (bytes) => {
+  const ends = fc.property(broken, async (bytes) => {
     const client = await StockKimClient.open(portOf(0))
     client.write(Buffer.from(bytes))
     await client.holds('the end', () => client.isClosed)

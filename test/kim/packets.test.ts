@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { bodies, decodeBody, encodeBody } from '../../src/kim/bodies.ts'
 import type { Schema } from '../../src/kim/bodies.ts'
@@ -159,8 +159,8 @@ test('lengths that lie, other magic and bytes behind the packet are no packet', 
   expect(readPacket(hex('c311a366 00000000 00000000'))).toBeNull()
 })
 
-test('any bytes are a packet or none, and never an error', () => {
-  fc.assert(
+test('any bytes are a packet or none, and never an error', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
       readPacket(Buffer.concat([hex('c311a365'), bytes]))
       for (const schema of Object.values(bodies)) decodeBody(schema, bytes)
@@ -168,9 +168,9 @@ test('any bytes are a packet or none, and never an error', () => {
   )
 })
 
-test('numbers of messages rise with time, and hold it', () => {
+test('numbers of messages rise with time, and hold it', async () => {
   const times = fc.integer({ min: Date.UTC(2024, 0), max: Date.UTC(2050, 0) })
-  fc.assert(
+  await fc.assert(
     fc.property(times, fc.nat(1e6), fc.nat(1e6), (ts, a, b) => {
       const id = messageIdOf('grpAbcDefGhiJk', a, ts)
       expect(timeIn(id)).toBe(ts)
@@ -182,14 +182,14 @@ test('numbers of messages rise with time, and hold it', () => {
   expect(sendTimeOf(5)).toBe(5_999_999n)
 })
 
-test('whatever other clients write can be pushed, with any time that a message may have', () => {
+test('whatever other clients write can be pushed, with any time that a message may have', async () => {
   const times = fc.integer({ min: 0, max: Date.UTC(2050, 0) })
   const canBePushed = fc.property(oddHead, oddContent, times, (head, content, time) => {
     const data = { topic: 'grpAbcDefGhiJk', seq: 1, ts: '', head, content }
     const messageId = messageIdOf(data.topic, data.seq, time)
     encodeBody(bodies.push, { messageId, ...kimContentOf(data), sendTime: sendTimeOf(time) })
   })
-  fc.assert(canBePushed, { numRuns: 5_000 })
+  await fc.assert(canBePushed, { numRuns: 5_000 })
 })
 
 test('texts, pictures and what other clients write', () => {
@@ -228,7 +228,7 @@ test.for([
   expect(kimContentOf({ topic: '', ts: '', seq: 1, content })).toEqual({ type, body, extra: '' })
 })
 
-test('a header and a body come out as they went in', () => {
+test('a header and a body come out as they went in', async () => {
   const text = fc.string({ maxLength: 40 })
   const headers = fc.record({
     command: text,
@@ -238,7 +238,7 @@ test('a header and a body come out as they went in', () => {
     status: fc.constantFrom(0, 100, 300),
     dest: text,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(headers, fc.uint8Array({ maxLength: 300 }), (header, bytes) => {
       const body = Buffer.from(bytes)
       expect(readPacket(writePacket(header, body))).toEqual({ kind: 'logic', header, body })

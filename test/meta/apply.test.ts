@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { apply } from '../../src/meta/apply.ts'
 import { decodeCommand, decodeState, encodeCommand, encodeState } from '../../src/meta/codec.ts'
@@ -321,8 +321,8 @@ const anyCommand = fc.oneof<fc.Arbitrary<MetaCommand>[]>(
   fc.constant<MetaCommand>({ kind: 'revoke-token', hash }),
 )
 
-test('any commands: nodes agree, indexes are unique and rise, somebody stays active', () => {
-  fc.assert(
+test('any commands: nodes agree, indexes are unique and rise, somebody stays active', async () => {
+  await fc.assert(
     fc.property(fc.array(anyCommand, { maxLength: 40 }), (commands) => {
       let [state, other] = [frozenState(), frozenState()]
       for (const command of commands) {
@@ -362,7 +362,7 @@ describe('codec', () => {
   })
 })
 
-test('a role changes no answer, so versions that ignore it come to the same results', () => {
+test('a role changes no answer, so versions that ignore it come to the same results', async () => {
   const commands = fc.array(
     fc.record({
       kind: fc.constant('set-address' as const),
@@ -374,7 +374,7 @@ test('a role changes no answer, so versions that ignore it come to the same resu
       role: fc.option(fc.constant('edge' as const), { nil: undefined }),
     }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(commands, (all) => {
       let [one, other] = [frozenState(), frozenState()]
       for (const { role, ...command } of all) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { OutboxItem } from '../../src/chat/outcome.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
@@ -88,7 +88,7 @@ test('a new owner finds all that waits, also if the last partition has no counte
   const isOfOld = ({ key, value }: Effect): boolean =>
     Buffer.compare(key, outboxCounterKey(partitions)) !== 0 || value!.some((byte) => byte > 0)
   await fc.assert(
-    fc.asyncProperty(some, async (lanes) => {
+    fc.property(some, async (lanes) => {
       expect(await takeOver(lanes, isOfOld)).toMatchObject(left(lanes))
     }),
   )

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeEffects, encodeEffects } from '../../src/partition/effect.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
@@ -6,9 +6,9 @@ import { MemoryStore } from '../../src/store/memory-store.ts'
 
 const bytes = (max: number) => fc.uint8Array({ maxLength: max })
 
-test('any list of effects comes back whole, in order, behind the prefix', () => {
+test('any list of effects comes back whole, in order, behind the prefix', async () => {
   const effect = fc.record({ key: bytes(40), value: fc.option(bytes(300)) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(effect, { maxLength: 30 }), bytes(4), (effects, prefix) => {
       const back = decodeEffects(encodeEffects(effects), prefix)
       expect(back.map(({ key, value }) => [[...key], value === null ? null : [...value]])).toEqual(

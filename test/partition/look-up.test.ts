@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { MessageLookUp } from '../../src/chat/message-look-up.ts'
 import { stepMs } from '../../src/chat/retention.ts'
@@ -34,7 +34,7 @@ test('young messages begin behind the last old one that is stored, whatever gaps
   const step = fc.tuple(fc.constantFrom(1, 1, 1, 2, 9, 2 ** 32), fc.nat(3))
   const span = fc.tuple(fc.integer({ min: 1, max: 40 }), fc.constantFrom(1, 2, 30, 2 ** 40))
   await fc.assert(
-    fc.asyncProperty(fc.array(step), span, fc.nat(20), async (steps, [low, count], since) => {
+    fc.property(fc.array(step), span, fc.nat(20), async (steps, [low, count], since) => {
       let [seq, ts] = [0, 0]
       const stored = steps.map(([more, ms]) => [(seq += more), (ts += ms)] as const)
       const old = stored.filter(([n, at]) => low <= n && n < low + count && at <= since)

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs'
 import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { numberKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
@@ -102,7 +102,7 @@ test('whatever is left out, also of keys with one hash, the store ends as if eac
   const key = fc.constantFrom([7], [0, 7], [0, 0, 7], [8], [0], []).map((it) => Uint8Array.from(it))
   const value = fc.option(fc.uint8Array({ minLength: 1, maxLength: 1 }))
   const entries = fc.array(fc.array(fc.record({ key, value }), { minLength: 1, maxLength: 4 }))
-  const property = fc.asyncProperty(entries, async (all) => {
+  const property = fc.property(entries, async (all) => {
     const [direct, joined] = [new MemoryStore(), new MemoryStore()]
     const unwritten = new Unwritten(prefix, () => {})
     unwritten.add(all.map(encodeEffects), 1)
@@ -293,7 +293,7 @@ async function iterated(store: Store, range: RangeQuery): Promise<Pair[]> {
 test('whatever is joined, split or left out, reads find what single effects would have left; also after a replay', async () => {
   const queries = fc.array(query, { minLength: 6, maxLength: 6 })
   const replay = fc.option(fc.nat(8), { freq: 2 })
-  const property = fc.asyncProperty(history, queries, replay, async (steps, ranges, from) => {
+  const property = fc.property(history, queries, replay, async (steps, ranges, from) => {
     const store = await LevelStore.open(await mkdtemp(join(dir, 'run-')), options)
     const batches = entriesOf(steps)
     for (const batch of batches) await apply(store, ...batch)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ClusterClock, toleranceMs } from '../../src/peer/cluster-clock.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
@@ -211,13 +211,13 @@ test('a node that is cut off counts on by itself', () => {
   expect(within(world.errors, 50)).toBe(true)
 })
 
-test('whatever a minority of the clocks does, no node leaves the true time', () => {
+test('whatever a minority of the clocks does, no node leaves the true time', async () => {
   const jump = fc.tuple(
     fc.integer({ min: 0, max: 1 }),
     fc.integer({ min: -day, max: 40 * day }),
     fc.integer({ min: 0, max: 15 }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(jump, { maxLength: 12 }), fc.boolean(), (jumps, restarts) => {
       const world = new Machines(5)
       world.run(3 * second)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Deadlines } from '../../src/peer/deadlines.ts'
 import { PeerRequests, type Respond } from '../../src/peer/requests.ts'
@@ -138,10 +138,10 @@ describe('a question', () => {
   })
 })
 
-test('the wheel fires every item once, in time, as a sorted list would', () => {
+test('the wheel fires every item once, in time, as a sorted list would', async () => {
   const item = fc.record({ wait: fc.nat(12_000), removeAfter: fc.option(fc.nat(12_000)) })
   const step = fc.record({ ms: fc.integer({ min: 1, max: 900 }), isStall: fc.boolean() })
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(item, { maxLength: 30 }),
       fc.array(step, { maxLength: 60 }),

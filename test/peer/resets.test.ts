@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { FaultyProxy } from './faulty-proxy.ts'
 import { introduce, quickSettings, startNode, until } from './surroundings.ts'
@@ -20,7 +20,7 @@ test('order and no repeats under random cuts in the middle of frames', async () 
     batch: fc.integer({ min: 1, max: 400 }),
   })
   await fc.assert(
-    fc.asyncProperty(fc.array(fault, { minLength: 1, maxLength: 4 }), async (faults) => {
+    fc.property(fc.array(fault, { minLength: 1, maxLength: 4 }), async (faults) => {
       for (const { kind, at, batch } of faults) {
         await until(() => one.peers.isUp(2), 'up')
         const connections = proxy.connections
@@ -44,7 +44,7 @@ test('order and no repeats under random cuts in the middle of frames', async () 
         return (two.got.at(-1)?.message[1] as number) >= last
       }, 'messages after the faults')
     }),
-    { numRuns: 12, endOnFailure: true, interruptAfterTimeLimit: 6_000 },
+    { numRuns: 12, endOnFailure: true, plugins: [fc.interruptAfterTimeLimit(6_000)] },
   )
   let before = -1
   for (const { message } of two.got) {

@@ -97,11 +97,11 @@ test('a stranger without a certificate gets no byte of the protocol, whatever it
   const port = node!.peers.port
   const heard: Buffer[] = []
   const stranger = connect({ port, host: '127.0.0.1', rejectUnauthorized: false })
-  stranger.on('data', (bytes) => heard.push(bytes)).on('error', () => {})
+  stranger.on('data', (bytes: Buffer) => heard.push(bytes)).on('error', () => {})
   stranger.write('hello?')
   await closed(stranger)
   const plain = connectPlain(port, '127.0.0.1')
-  plain.on('data', (bytes) => heard.push(bytes)).on('error', () => {})
+  plain.on('data', (bytes: Buffer) => heard.push(bytes)).on('error', () => {})
   plain.write(Buffer.alloc(64))
   await closed(plain)
   // The second gets an alert of TLS at most.

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { J, P, R } from '../../src/chat/access-mode.ts'
 import type { EntityRequest, EntityResponse } from '../../src/chat/ask.ts'
@@ -79,7 +79,7 @@ test.each(['delete', 'regain'] as const)(
     )
     const counts = fc.constantFrom(2, maxUnpaced + 2)
     const all = fc.array(step, { maxLength: 16, size: 'max' })
-    const property = fc.asyncProperty(counts, all, async (count, steps) => {
+    const property = fc.property(counts, all, async (count, steps) => {
       const { time, seen, state, open, deleted, acts, receiver } = topicOf(count)
       for (const [act, n, ms] of steps) {
         acts[act](n)

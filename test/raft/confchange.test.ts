@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { ConfChange, ConfChangeStep } from '../../src/raft/confchange.ts'
 import {
@@ -165,8 +165,8 @@ class Twin {
   }
 }
 
-test('any sequence of changes gives what the slow twin gives, and never a contradiction', () => {
-  fc.assert(
+test('any sequence of changes gives what the slow twin gives, and never a contradiction', async () => {
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 12 }), (changes) => {
       const twin = new Twin()
       let conf = confOf([1])
@@ -186,7 +186,7 @@ test('any sequence of changes gives what the slow twin gives, and never a contra
   )
 })
 
-test('bytes give back what was encoded', () => {
+test('bytes give back what was encoded', async () => {
   const wide = fc.record({
     transition: fc.constantFrom('auto', 'joint-implicit', 'joint-explicit'),
     steps: fc.array(
@@ -197,7 +197,7 @@ test('bytes give back what was encoded', () => {
     ),
     context: fc.uint8Array(),
   }) as fc.Arbitrary<ConfChange>
-  fc.assert(
+  await fc.assert(
     fc.property(wide, (one) => {
       expect(decodeConfChange(encodeConfChange(one))).toEqual(one)
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Entry } from '../../src/raft/entry.ts'
 import { RaftLog, entryBytes } from '../../src/raft/log.ts'
@@ -78,9 +78,9 @@ const acts: Record<string, Act> = {
   },
 }
 
-test('any sequence of acts leaves the log as an array would be', () => {
+test('any sequence of acts leaves the log as an array would be', async () => {
   const act = fc.tuple(fc.constantFrom(...Object.keys(acts)), fc.integer({ min: 0, max: 20 }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 60, size: 'max' }), (sequence) => {
       const disk = new MemoryDisk(confOf([1]))
       const log = new RaftLog(disk, 0, 0, limits)

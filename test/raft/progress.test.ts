@@ -1,15 +1,15 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Inflights, Progress } from '../../src/raft/progress.ts'
 
-test('the window keeps what a list would keep, in messages and in bytes', () => {
+test('the window keeps what a list would keep, in messages and in bytes', async () => {
   const act = fc.oneof(
     { weight: 12, arbitrary: fc.record({ add: fc.integer({ min: 0, max: 5 }) }) },
     { weight: 2, arbitrary: fc.record({ freeTo: fc.integer({ min: 0, max: 40 }) }) },
     { weight: 1, arbitrary: fc.constant({ reset: true }) },
     { weight: 1, arbitrary: fc.constant({ narrow: true }) },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 80, size: 'max' }), (sequence) => {
       const window = new Inflights(20, 60)
       let twin: { index: number; bytes: number }[] = []
@@ -70,9 +70,9 @@ test.for([
   },
 )
 
-test('a refusal never moves next to or below match', () => {
+test('a refusal never moves next to or below match', async () => {
   const number = fc.integer({ min: 0, max: 20 })
-  fc.assert(
+  await fc.assert(
     fc.property(number, number, number, fc.boolean(), (match, rejected, hint, isPipelined) => {
       const peer = progress(match + 5)
       peer.acknowledge(match)

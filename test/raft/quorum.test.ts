@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { majority } from '../../src/majority.ts'
 import type { Index, RaftId } from '../../src/raft/entry.ts'
@@ -46,9 +46,9 @@ test.for([
 
 const ids = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 })
 
-test('committedIndex is what its slow twin finds', () => {
+test('committedIndex is what its slow twin finds', async () => {
   const acked = fc.dictionary(digit(), fc.integer({ min: 0, max: 20 }))
-  fc.assert(
+  await fc.assert(
     fc.property(ids, ids, acked, (voters, outgoing, acks) => {
       const found = committedIndex(voters, outgoing, lookup(acks))
       expect(found).toBe(slowCommittedIndex(voters, outgoing, acks))
@@ -56,9 +56,9 @@ test('committedIndex is what its slow twin finds', () => {
   )
 })
 
-test('voteResult is what its slow twin finds', () => {
+test('voteResult is what its slow twin finds', async () => {
   const votes = fc.dictionary(digit(), fc.boolean())
-  fc.assert(
+  await fc.assert(
     fc.property(ids, ids, votes, (voters, outgoing, answers) => {
       const found = voteResult(voters, outgoing, lookup(answers))
       expect(found).toBe(slowVoteResult(voters, outgoing, answers))

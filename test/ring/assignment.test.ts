@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { clusterDefaults } from '../../src/config/cluster-file.ts'
 import { assign } from '../../src/ring/assignment.ts'
@@ -82,7 +82,7 @@ describe('bounds', () => {
 })
 
 describe('determinism', () => {
-  test('the order of the members does not matter, nor does asking twice', () => {
+  test('the order of the members does not matter, nor does asking twice', async () => {
     const members = fc.uniqueArray(
       fc.record({
         index: fc.integer({ min: 1, max: 1023 }),
@@ -93,7 +93,7 @@ describe('determinism', () => {
     const shuffled = members.chain((list) =>
       fc.tuple(fc.constant(list), fc.shuffledSubarray(list, { minLength: list.length })),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(shuffled, ([list, other]) => {
         const table = place(list)
         expect(place(other)).toEqual(table)
@@ -167,12 +167,12 @@ describe('movement', () => {
     expect(arrivals(drained, back).length).toBe(48)
   })
 
-  test('through any history of joins, leaves and zones the table keeps its shape', () => {
+  test('through any history of joins, leaves and zones the table keeps its shape', async () => {
     const step = fc.record({
       index: fc.integer({ min: 1, max: 12 }),
       zone: fc.constantFrom(undefined, 'a', 'b', 'c', 'd'),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(step, { minLength: 1, maxLength: 15 }),
         fc.constantFrom(1, 2, 3, 5),

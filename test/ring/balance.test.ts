@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { balance } from '../../src/ring/balance.ts'
 import type { Balance } from '../../src/ring/balance.ts'
@@ -89,8 +89,8 @@ describe('fair shares', () => {
     weight: fc.constantFrom(0.5, 1, 1, 2, 10),
   })
 
-  test('add up, exceed neither node nor zone, and one level serves all that are not full', () => {
-    fc.assert(
+  test('add up, exceed neither node nor zone, and one level serves all that are not full', async () => {
+    await fc.assert(
       fc.property(fc.array(place, { minLength: 1, maxLength: 12 }), fc.nat(4), (places, more) => {
         const slots = Math.min(more + 1, places.length)
         const limit = zoneLimit(places, slots)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { clusterDefaults } from '../../src/config/cluster-file.ts'
 import { murmur3, partitionOf } from '../../src/ids/routing-key.ts'
@@ -17,8 +17,8 @@ function ringOf(indexes: readonly number[]): HashRing {
 const someNodes = fc.uniqueArray(fc.integer({ min: 1, max: 1023 }), { minLength: 1, maxLength: 9 })
 
 describe('ring', () => {
-  test('a walk meets each node once, in an order that the order of nodes does not change', () => {
-    fc.assert(
+  test('a walk meets each node once, in an order that the order of nodes does not change', async () => {
+    await fc.assert(
       fc.property(someNodes, fc.string(), (indexes, key) => {
         const walk = ringOf(indexes).walk(key)
         expect(walk.toSorted((a, b) => a - b)).toEqual(indexes.toSorted((a, b) => a - b))
@@ -28,8 +28,8 @@ describe('ring', () => {
     )
   })
 
-  test('without one node the others are met in the same order', () => {
-    fc.assert(
+  test('without one node the others are met in the same order', async () => {
+    await fc.assert(
       fc.property(someNodes, fc.nat(8), fc.string(), (indexes, at, key) => {
         fc.pre(indexes.length > 1)
         const gone = indexes[at % indexes.length]!

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { bestAddresses, longestAnswer } from '../../src/session/best-addresses.ts'
@@ -55,7 +55,7 @@ test('who is at home stays there, unless others are better', () => {
   expect(firsts(better, { home: 'home' })).toEqual({ edge: 1_000 })
 })
 
-test('each address stands there once, with no more than fit, and never one that is closed', () => {
+test('each address stands there once, with no more than fit, and never one that is closed', async () => {
   const places = fc.array(
     fc.record({
       address: fc.constantFrom(...Array.from({ length: 20 }, (_, n) => `n${n}`)),
@@ -65,7 +65,7 @@ test('each address stands there once, with no more than fit, and never one that 
     }),
     { maxLength: 40 },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(places, fc.constantFrom(undefined, 'a', 'c'), (some, zone) => {
       const best = bestAddresses(some, { zone }, new Prng(7))
       const open = new Set(some.filter(({ load }) => load < 1).map(({ address }) => address))

@@ -4,7 +4,7 @@ import { ActedFor } from '../../src/session/acted-for.ts'
 import { AddressGate } from '../../src/session/address-gate.ts'
 import { RequestMemory } from '../../src/session/address-shares.ts'
 import type { ClientCodec } from '../../src/wire/client-codec.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { realSystem } from '../../src/node/system.ts'
@@ -147,8 +147,8 @@ const message = fc.record({
 
 const runs = { numRuns: 400 }
 
-test('whatever a message holds, it is answered, passed on, or dropped as a note; nothing throws', () => {
-  fc.assert(
+test('whatever a message holds, it is answered, passed on, or dropped as a note; nothing throws', async () => {
+  await fc.assert(
     fc.property(state, message, fc.boolean(), (at, { verb: name, body, extra }, isPacked) => {
       const bench = new Bench(at, isPacked ? 'msgpack' : 'json')
       const sent = { [name]: body, ...(Object.keys(extra as object).length > 2 ? { extra } : {}) }
@@ -172,8 +172,8 @@ test('whatever a message holds, it is answered, passed on, or dropped as a note;
   )
 })
 
-test('whatever bytes come, they are answered with 400 or closed', () => {
-  fc.assert(
+test('whatever bytes come, they are answered with 400 or closed', async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 200 }),
       fc.boolean(),

@@ -11,7 +11,7 @@ export class RawClient {
   private constructor(socket: Socket) {
     this.socket = socket
     this.ended = new Promise((resolve) => socket.once('close', () => resolve()))
-    socket.on('data', (bytes) => (this.received = Buffer.concat([this.received, bytes])))
+    socket.on('data', (bytes: Buffer) => (this.received = Buffer.concat([this.received, bytes])))
     socket.on('error', () => {})
   }
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { TimingWheel, WheelEntry } from '../../src/session/timing-wheel.ts'
 
@@ -18,10 +18,10 @@ class Timer extends WheelEntry {
 }
 
 describe('with any timers and any pace of the clock', () => {
-  test('each fires once, not before its time and at most a tick and a step after it', () => {
+  test('each fires once, not before its time and at most a tick and a step after it', async () => {
     const plan = fc.array(fc.integer({ min: 0, max: 5_000 }), { maxLength: 60 })
     const steps = fc.array(fc.integer({ min: 1, max: 700 }), { minLength: 30, maxLength: 60 })
-    fc.assert(
+    await fc.assert(
       fc.property(plan, steps, (delays, paces) => {
         const clock = { now: 1_000 }
         const wheel = new TimingWheel(10, 16, clock.now)

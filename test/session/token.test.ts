@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { lowerLevel, TokenMint } from '../../src/session/token.ts'
@@ -56,8 +56,8 @@ test('every flipped bit is noticed', () => {
   }
 })
 
-test('any user, time, serial and name survives the way', () => {
-  fc.assert(
+test('any user, time, serial and name survives the way', async () => {
+  await fc.assert(
     fc.property(
       fc.bigInt({ min: 1n, max: (1n << 64n) - 1n }),
       fc.integer({ min: 1, max: 2 ** 32 - 1 }),
@@ -79,8 +79,8 @@ test('any user, time, serial and name survives the way', () => {
   )
 })
 
-test('random bytes are no token', () => {
-  fc.assert(
+test('random bytes are no token', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       expect(mint.read(Buffer.from(bytes), 0)).toBeNull()
     }),

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import type { ConnectionListener } from '../../src/session/connection.ts'
@@ -84,7 +84,7 @@ const odd = fc.record({
 test('whatever frames come, and however they are cut, a client is heard as ws alone would hear it', async () => {
   const cut = fc.oneof(fc.nat(9), fc.nat(160)) // about a header, or anywhere
   const frames = fc.array(fc.tuple(fc.oneof(usual, odd), fc.option(cut, { freq: 2 })))
-  const property = fc.asyncProperty(frames, async (sent) => {
+  const property = fc.property(frames, async (sent) => {
     const bytes = Buffer.concat(sent.map(([frame]) => framed(frame)))
     let end = 0
     const cuts = sent.flatMap(([frame, behind]) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { marks } from '../../src/assert.ts'
 import { noMetrics } from '../../src/ports.ts'
@@ -189,7 +189,7 @@ test('STORE-3, STORE-8: a loss of power, also after a kill, leaves a prefix of t
   let reclaimed = 0
   let above = 0
   await fc.assert(
-    fc.asyncProperty(fc.array(anyLife, { minLength: 1, maxLength: 4 }), async (lives) => {
+    fc.property(fc.array(anyLife, { minLength: 1, maxLength: 4 }), async (lives) => {
       let disk = new FaultyDisk()
       for (const { moves, seed, harsh, killed } of lives) {
         const fatal = (error: Error): void => {
@@ -266,7 +266,7 @@ test('the log on disk and the one in memory tell the same', async () => {
     soon: (task: () => void) => void setImmediate(task),
   }
   await fc.assert(
-    fc.asyncProperty(fc.array(move, { maxLength: 60 }), async (moves) => {
+    fc.property(fc.array(move, { maxLength: 60 }), async (moves) => {
       const disk = new FaultyDisk()
       const onFatal = (error: Error): void => {
         throw error

@@ -2,7 +2,7 @@ import { constants } from 'node:fs'
 import { mkdtemp, open, readdir, readFile, readlink, realpath, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
 import { directBlockBytes, DirectFile, WriteMemory } from '../../src/store/direct-file.ts'
@@ -19,7 +19,7 @@ const [gap, length] = [blocks(0), blocks(1)]
 
 test('a segment holds what was written and zeroes elsewhere', async () => {
   const disk = new NodeDisk(dir, noMetrics)
-  const property = fc.asyncProperty(fc.array(fc.tuple(gap, length)), async (writes) => {
+  const property = fc.property(fc.array(fc.tuple(gap, length)), async (writes) => {
     const file = await disk.create('segment', size, AbortSignal.abort())
     const expected = Buffer.alloc(8 * size)
     let end = 0

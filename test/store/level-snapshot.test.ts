@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { numberKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
@@ -77,7 +77,7 @@ test('readers of one view get their own rows, wherever each begins and ends', as
   await store.deleteRange(group)
   await store.sync()
   const reader = fc.tuple(fc.nat(3_100), fc.nat(3_100), fc.constantFrom(37, 256, 257, 2_000))
-  const property = fc.asyncProperty(fc.array(reader, { maxLength: 3 }), async (readers) => {
+  const property = fc.property(fc.array(reader, { maxLength: 3 }), async (readers) => {
     const read = readers.map(([from, to, rows]) =>
       paged(view, { gte: key(from), lt: key(to) }, rows),
     )

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createHash } from 'node:crypto'
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -120,9 +120,9 @@ test('a gauge counts the ranges that wait', async () => {
   expect(seen.at(-1)).toBe(0)
 })
 
-test('a middle lies between the ends; only neighbours have none', () => {
+test('a middle lies between the ends; only neighbours have none', async () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 12 })
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, (a, b) => {
       const [gte, lt] = Buffer.compare(a, b) <= 0 ? [a, b] : [b, a]
       const middle = middleOf({ gte, lt })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { AttachedSessions } from '../../src/edge/attached-sessions.ts'
 import type { Attachment } from '../../src/edge/attachment.ts'
@@ -9,8 +9,8 @@ const changes = fc.array(fc.tuple(fc.nat(60), fc.nat(2), fc.nat(3)), {
   maxLength: 300,
 })
 
-test('the sessions of a user are those that are there, however many come and go', () => {
-  fc.assert(
+test('the sessions of a user are those that are there, however many come and go', async () => {
+  await fc.assert(
     fc.property(changes, fc.nat(150), (steps, looksAt) => {
       const sessions = new AttachedSessions()
       for (const [i, [sid, user, comes]] of steps.entries()) {

@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { IdTable } from '../../src/edge/id-table.ts'
 
-test('it finds what a Map would, however long some stay, and gives no number twice', () => {
+test('it finds what a Map would, however long some stay, and gives no number twice', async () => {
   const step = fc.record({ add: fc.nat(100), keepEvery: fc.integer({ min: 1, max: 50 }) })
   // Also where the numbers pass a multiple of 2^31 or 2^32.
   const floors = fc.constantFrom(0, 2 ** 31 - 50, 2 ** 52 - 50)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), floors, (steps, floor) => {
       const [table, map] = [new IdTable<object>(floor), new Map<number, object>()]
       let last = floor

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { R } from '../../src/chat/access-mode.ts'
 import type { DataEvent } from '../../src/chat/event.ts'
@@ -159,13 +159,13 @@ test('without R in effect nothing is delivered; the change takes effect in its p
   expect(seqs).toEqual([1, 3])
 })
 
-test('whatever is lost, repeated or late on the way: once, in order, without a gap', () => {
+test('whatever is lost, repeated or late on the way: once, in order, without a gap', async () => {
   const step = fc.oneof(
     fc.record({ do: fc.constant('publish' as const), lost: fc.boolean(), twice: fc.boolean() }),
     fc.record({ do: fc.constant('answer' as const) }),
     fc.record({ do: fc.constant('new owner' as const) }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const { proxy, asked, enter, answer } = world()
       const seqs = enter('a', 0)

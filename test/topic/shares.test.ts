@@ -1,11 +1,11 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Shares } from '../../src/limits.ts'
 
-test('somebody is admitted while they have no more than is free, whatever others take and leave', () => {
+test('somebody is admitted while they have no more than is free, whatever others take and leave', async () => {
   const who = fc.constantFrom('a', 'b', 'c')
   const step = fc.tuple(who, fc.integer({ min: -9, max: 9 }), who, fc.nat(12))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), fc.nat(3), (steps, keptUpTo) => {
       const shares = new Shares(keptUpTo)
       const taken = { a: 0, b: 0, c: 0 }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Packr } from 'msgpackr'
 import {
@@ -17,9 +17,9 @@ function bytes(codec: ClientCodec, value: object): Buffer {
 }
 
 describe.for(codecNames)('%s', (codec) => {
-  test('any JSON object comes back as it was', () => {
+  test('any JSON object comes back as it was', async () => {
     const json = fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 4 }))
-    fc.assert(
+    await fc.assert(
       fc.property(json, (sent) => {
         const expected: unknown = JSON.parse(JSON.stringify(sent))
         expect(decodeClient(codec, bytes(codec, sent))).toMatchObject({ ok: true, value: expected })
@@ -55,8 +55,8 @@ describe.for(codecNames)('%s', (codec) => {
     expect(decoded.ok || decoded.fault).toBe(expected)
   })
 
-  test('any bytes are read or refused, never thrown about', () => {
-    fc.assert(
+  test('any bytes are read or refused, never thrown about', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (any) => {
         const decoded = decodeClient(codec, Buffer.from(any))
         expect(typeof decoded.ok).toBe('boolean')

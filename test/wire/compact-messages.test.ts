@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { compact, compactVersion, uncompact } from '../../src/wire/compact-messages.ts'
 import { flatBytes } from '../../src/wire/flat-messages.ts'
@@ -66,8 +66,8 @@ function read(bytes: Buffer): PeerMessage[] {
   return got
 }
 
-test('notes and events arrive with all their fields and in order, in both versions', () => {
-  fc.assert(
+test('notes and events arrive with all their fields and in order, in both versions', async () => {
+  await fc.assert(
     fc.property(fc.array(any), fc.constantFrom(1, compactVersion), (messages, version) => {
       expect(read(frames(messages, version))).toEqual(messages)
     }),
@@ -75,14 +75,14 @@ test('notes and events arrive with all their fields and in order, in both versio
   )
 })
 
-test('the usual ones are flat', () => {
-  fc.assert(fc.property(usual, (message) => flatBytes(compact(message)) < Infinity))
+test('the usual ones are flat', async () => {
+  await fc.assert(fc.property(usual, (message) => flatBytes(compact(message)) < Infinity))
 })
 
-test('a long stream has no keys either, except for a node of version 1 that gets the same one', () => {
+test('a long stream has no keys either, except for a node of version 1 that gets the same one', async () => {
   const events = fc.array(usualEvent, { minLength: 17, maxLength: 200 })
   const news = { kind: 'pres', to: 'watchers', what: 'msg', seq: 1, needs: 3, anyOf: 0 }
-  fc.assert(
+  await fc.assert(
     fc.property(events, (some) => {
       const stream = [topicKinds.events, 'grp', 1, [...some, news]] as const
       for (const version of [compactVersion, 1, compactVersion]) {
@@ -94,8 +94,8 @@ test('a long stream has no keys either, except for a node of version 1 that gets
   )
 })
 
-test('a node that speaks version 1 gets no compact form', () => {
-  fc.assert(
+test('a node that speaks version 1 gets no compact form', async () => {
+  await fc.assert(
     fc.property(usual, (message) => {
       // A reader unfolds nothing in a frame of version 1.
       expect(read(frames([compact(message)], 1))[0]?.[0]).not.toBe(message[0])
@@ -104,7 +104,9 @@ test('a node that speaks version 1 gets no compact form', () => {
   )
 })
 
-test('nothing that a peer calls compact makes the reader throw', () => {
+test('nothing that a peer calls compact makes the reader throw', async () => {
   const kind = fc.constantFrom(peerKinds.compactNote, peerKinds.compactEvents)
-  fc.assert(fc.property(kind, fc.array(fc.anything()), (it, rest) => void uncompact([it, ...rest])))
+  await fc.assert(
+    fc.property(kind, fc.array(fc.anything()), (it, rest) => void uncompact([it, ...rest])),
+  )
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseKeepingNumbers, writeKeptNumbers } from '../../src/wire/exact-numbers.ts'
 
@@ -42,9 +42,9 @@ test('a mark before anything but a whole number of JSON stays as it is', () => {
   expect(JSON.parse(writeKeptNumbers(value))).toEqual(value)
 })
 
-test('any JSON is read as JSON.parse reads it', () => {
+test('any JSON is read as JSON.parse reads it', async () => {
   const object = fc.dictionary(fc.string({ unit: 'binary' }), fc.jsonValue({ maxDepth: 2 }))
-  fc.assert(
+  await fc.assert(
     fc.property(object, (value) => {
       const json = JSON.stringify({ ...value, long: 12345678901234567n.toString() })
       expect(JSON.parse(writeKeptNumbers(parseKeepingNumbers(json)!))).toEqual(JSON.parse(json))

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Packr } from 'msgpackr'
 import { expect, test } from 'vitest'
 import { FlatReader, flatBytes, writeFlat } from '../../src/wire/flat-messages.ts'
@@ -34,8 +34,8 @@ function written(message: PeerMessage): Buffer {
   return bytes.subarray(0, writeFlat(message, bytes, new DataView(bytes.buffer), 0))
 }
 
-test('a flat message is msgpack: nodes of earlier versions read the same', () => {
-  fc.assert(
+test('a flat message is msgpack: nodes of earlier versions read the same', async () => {
+  await fc.assert(
     fc.property(flat, (message) => {
       expect(packr.unpack(written(message))).toEqual(message)
       expect(new FlatReader(written(message), 0).next()).toEqual(message)
@@ -44,8 +44,8 @@ test('a flat message is msgpack: nodes of earlier versions read the same', () =>
   )
 })
 
-test('flat messages and others share frames, and keep their order', () => {
-  fc.assert(
+test('flat messages and others share frames, and keep their order', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(flat, other)), (messages) => {
       const writer = new FrameWriter({ checksum: crc32 })
       for (const message of messages) writer.add(message)
@@ -58,8 +58,8 @@ test('flat messages and others share frames, and keep their order', () => {
   )
 })
 
-test('a message that is cut short is not read, and nothing is skipped', () => {
-  fc.assert(
+test('a message that is cut short is not read, and nothing is skipped', async () => {
+  await fc.assert(
     fc.property(flat, fc.nat(), (message, cut) => {
       const whole = written(message)
       const reader = new FlatReader(whole.subarray(0, cut % whole.length), 0)

@@ -1,11 +1,11 @@
 import { crc32 } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { joinCrc32 } from '../../src/wire/join-crc32.ts'
 
-test('the checksum of two parts is that of the whole', () => {
+test('the checksum of two parts is that of the whole', async () => {
   const bytes = fc.uint8Array({ maxLength: 3_000 })
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, (first, second) => {
       const whole = crc32(Buffer.concat([first, second]))
       expect(joinCrc32(crc32(first), crc32(second), second.length)).toBe(whole)

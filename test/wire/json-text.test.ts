@@ -1,13 +1,13 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Json } from '../../src/chat/command.ts'
 import { jsonSize } from '../../src/chat/json-memory.ts'
 import { membersOf, valuesIn } from '../../src/wire/json-text.ts'
 
-test('members are those of JSON.parse, each as its text', () => {
+test('members are those of JSON.parse, each as its text', async () => {
   const object = fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 4 }))
   const space = fc.constantFrom(undefined, 1, '\t')
-  fc.assert(
+  await fc.assert(
     fc.property(object, space, (value, indent) => {
       const json = JSON.stringify(value, null, indent)
       const members = membersOf(json)
@@ -19,8 +19,8 @@ test('members are those of JSON.parse, each as its text', () => {
   )
 })
 
-test('a text has as many values as what it is parsed to', () => {
-  fc.assert(
+test('a text has as many values as what it is parsed to', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 4 }), fc.constantFrom(undefined, 1), (value, indent) => {
       expect(valuesIn(JSON.stringify(value, null, indent))).toBe(jsonSize(value as Json).values)
     }),

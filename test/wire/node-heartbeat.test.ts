@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeNodeHeartbeat, encodeNodeHeartbeat } from '../../src/wire/node-heartbeat.ts'
 import type { PeerMessage } from '../../src/wire/peer-frames.ts'
@@ -6,9 +6,9 @@ import type { PeerMessage } from '../../src/wire/peer-frames.ts'
 const count = fc.maxSafeNat()
 const led = fc.record({ group: fc.nat(4096), term: count, commit: count })
 
-test('a heartbeat of a node comes back as it was', () => {
+test('a heartbeat of a node comes back as it was', async () => {
   const heartbeats = fc.record({ confirms: count, list: count, groups: fc.array(led) })
-  fc.assert(
+  await fc.assert(
     fc.property(heartbeats, (sent) => {
       expect(decodeNodeHeartbeat(encodeNodeHeartbeat(sent))).toEqual(sent)
     }),

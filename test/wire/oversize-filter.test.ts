@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import * as ws from 'ws'
 import { codecs } from '../../src/wire/client-codec.ts'
@@ -61,7 +61,7 @@ function frame(first: number, payload: Buffer, mask = [1, 2, 3, 251]): Buffer {
 const request = (id: number, text: string): Buffer =>
   Buffer.from(JSON.stringify({ pub: { content: text, id: `${id}` } }))
 
-test('only what is above the bound is missing, however it is cut', () => {
+test('only what is above the bound is missing, however it is cut', async () => {
   const sent = fc.record({
     length: fc.integer({ min: 0, max: 400 }),
     text: fc.constantFrom('a', 'ü', '€', '𝄞', '\u0800', '\ud7ff', '\u{10ffff}', '\\"'),
@@ -70,7 +70,7 @@ test('only what is above the bound is missing, however it is cut', () => {
     pings: fc.boolean(),
   })
   const chunks = fc.array(fc.integer({ min: 1, max: 300 }), { minLength: 1, maxLength: 40 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(sent, { maxLength: 8 }), chunks, (messages, sizes) => {
       const input = new Input()
       const all = messages.map(({ length, text, ...rest }, i) => ({

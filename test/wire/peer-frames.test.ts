@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { crc32 } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { frameHeaderBytes, maskedLength, type PeerMessage } from '../../src/wire/peer-frames.ts'
@@ -95,8 +95,8 @@ describe('a stream of frames', () => {
     { maxLength: 40 },
   )
 
-  test('any messages, any frame size, any cuts', () => {
-    fc.assert(
+  test('any messages, any frame size, any cuts', async () => {
+    await fc.assert(
       fc.property(
         messages,
         fc.integer({ min: 1, max: 400 }),

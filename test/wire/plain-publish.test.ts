@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { readPlainPublish } from '../../src/wire/plain-publish.ts'
 
@@ -61,7 +61,7 @@ test('bytes that are not UTF-8 are left to the parser, which refuses them', () =
   expect(readPlainPublish(bytes)).toBeNull()
 })
 
-test('whatever it reads is JSON, and means the same to the parser', () => {
+test('whatever it reads is JSON, and means the same to the parser', async () => {
   const text = fc.oneof(fc.string(), fc.string({ unit: 'binary' }))
   const name = fc.oneof({ weight: 6, arbitrary: fc.stringMatching(/^\w*$/) }, text)
   const message = fc.record(
@@ -73,7 +73,7 @@ test('whatever it reads is JSON, and means the same to the parser', () => {
   )
   const change = fc.tuple(fc.nat(), fc.nat(2), fc.constantFrom('', ...'"\\{},:0 \ntu'.split('')))
   let taken = 0
-  fc.assert(
+  await fc.assert(
     fc.property(message, fc.array(change, { maxLength: 2 }), (value, changes) => {
       const letters = Array.from(JSON.stringify(value))
       for (const [at, count, letter] of changes) letters.splice(at % letters.length, count, letter)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Loopback } from '../../src/peer/loopback.ts'
 import { noMetrics } from '../../src/ports.ts'
@@ -103,13 +103,13 @@ describe.each([
     expect(through(sent)).toEqual(sent)
   })
 
-  test('whatever is sent arrives, in its order, and means the same commands', () => {
+  test('whatever is sent arrives, in its order, and means the same commands', async () => {
     const change = fc.oneof(
       { weight: 6, arbitrary: fc.record({ 10: fc.string({ unit: 'grapheme', maxLength: 900 }) }) },
       { weight: 2, arbitrary: fc.constant({ 15: null }) },
       { weight: 1, arbitrary: fc.constantFrom(...differences.map(([, changes]) => changes)) },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { size: 'medium' }), fc.boolean(), (changes, isKeyed) => {
         const sent = changes.map((it, i) => publish(i + 1, isKeyed ? { 12: null, ...it } : it))
         const arrived = through(sent)

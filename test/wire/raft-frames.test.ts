@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { BrokenInvariant } from '../../src/assert.ts'
 import type { Entry, Snapshot } from '../../src/raft/entry.ts'
@@ -80,8 +80,8 @@ describe('one Raft message', () => {
     expect(decodeRaft(carried(encodeRaft(9, sent)))).toEqual({ group: 9, message: sent })
   })
 
-  test('any message of any kind comes back as it was', () => {
-    fc.assert(
+  test('any message of any kind comes back as it was', async () => {
+    await fc.assert(
       fc.property(group, anyMessage, (g, sent) => {
         expect(decodeRaft(carried(encodeRaft(g, sent)))).toEqual({ group: g, message: sent })
       }),
@@ -89,9 +89,9 @@ describe('one Raft message', () => {
     )
   })
 
-  test('any other shape is refused, not misread', () => {
+  test('any other shape is refused, not misread', async () => {
     const junk = fc.array(fc.oneof(fc.anything(), count), { maxLength: 16 })
-    fc.assert(
+    await fc.assert(
       fc.property(junk, (rest) => {
         const decoded = decodeRaft([16, ...rest])
         if (decoded !== null) expect(encodeRaft(decoded.group, decoded.message)[1]).toBe(rest[0])
@@ -159,8 +159,8 @@ describe('memory that decoded entries hold on to', () => {
 describe('heartbeats of many groups', () => {
   const beat = fc.record({ group, term: count, index: count, commit: count, context: count })
 
-  test.for(['heartbeat', 'heartbeat-response'] as const)('%s', (kind) => {
-    fc.assert(
+  test.for(['heartbeat', 'heartbeat-response'] as const)('%s', async (kind) => {
+    await fc.assert(
       fc.property(fc.array(beat, { minLength: 1, maxLength: 50 }), (beats) => {
         const sent = beats.map(({ group: g, ...rest }): GroupMessage => {
           return { group: g, message: message(kind, { from: 3, to: 4, ...rest }) }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { codecs, packClient } from '../../src/wire/client-codec.ts'
 import type { ClientCodec } from '../../src/wire/client-codec.ts'
@@ -43,14 +43,14 @@ test.for([
   expect(reader.found).toEqual({ topic: 'grpX' })
 })
 
-test('in any request the id is found as the parser would', () => {
+test('in any request the id is found as the parser would', async () => {
   const body = fc.dictionary(fc.string(), fc.jsonValue())
   const request = fc.record({
     before: body,
     after: body,
     id: fc.string({ minLength: 1, maxLength: 40 }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(request, ({ before, after, id }) => {
       const text = JSON.stringify({ pub: { ...before, id, ...after, topic: 't' } })
       const { pub } = JSON.parse(text) as { pub: { id: unknown } }
@@ -60,11 +60,11 @@ test('in any request the id is found as the parser would', () => {
   )
 })
 
-test('msgpack: as long as it stands before what is no text', () => {
+test('msgpack: as long as it stands before what is no text', async () => {
   const request = { pub: { id: '7', topic: 'grpX', content: 'x'.repeat(5_000) } }
   expect(found('msgpack', packClient(request), 10)).toEqual(both)
   expect(found('msgpack', packClient({ pub: { noecho: true, id: '7' } }))).toEqual({})
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array(), (any) => {
       expect(typeof found('msgpack', Buffer.from(any))).toBe('object')
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { joinSmallParts } from '../../src/wire/small-parts.ts'
 
@@ -8,8 +8,8 @@ const part = fc
   .tuple(fc.oneof(fc.nat(3), fc.nat(readBytes)), fc.nat(255))
   .map(([length, byte]) => Buffer.alloc(readBytes, byte).subarray(0, length))
 
-test('parts keep their bytes, are few, and keep little else in memory', () => {
-  fc.assert(
+test('parts keep their bytes, are few, and keep little else in memory', async () => {
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 60, size: 'max' }), (sent) => {
       const parts: Uint8Array[] = []
       for (const next of sent) {

@@ -28,7 +28,7 @@ export class CeilingLink<Sent, Taken> {
   constructor(socket: Socket, onMessage: (message: Taken) => void) {
     this.#socket = socket
     socket.setNoDelay(true)
-    socket.on('data', (chunk) => this.#take(chunk, onMessage))
+    socket.on('data', (chunk: Buffer) => this.#take(chunk, onMessage))
     // A node that lost another one is of no use any more; the measurement fails with its log.
     socket.on('error', (error) => {
       throw error

@@ -21,7 +21,7 @@ export class NatsConnection implements Connection {
     this.#socket = socket
     this.#subject = subject
     socket.setNoDelay(true)
-    socket.on('data', (chunk) => this.#protocol.take(chunk))
+    socket.on('data', (chunk: Buffer) => this.#protocol.take(chunk))
     socket.on('error', (error) => this.#protocol.end(error))
     socket.on('close', () => this.#protocol.end(new Error('closed')))
   }
