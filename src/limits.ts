@@ -391,3 +391,9 @@ export class SeldomLines {
     return true
   }
 }
+
+/**
+ * One block of the pool from which Node cuts small buffers, bytes. Each of them keeps its whole block in memory, which no bound
+ * counts. Node's own 64 KiB would let a few small frames that wait for a slow client keep eight times as much.
+ */
+export const poolBytes = 8 * 1024

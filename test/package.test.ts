@@ -83,6 +83,18 @@ test('what ships holds no planted bug and no fault point', () => {
   expect(status, 'grep found nothing, and had files to look at').toBe(1)
 })
 
+test('an older Node is named, with the cure', () => {
+  const older =
+    'data:text/javascript,Object.defineProperty(process.versions,"node",{value:"24.1.0"})'
+  const program = join(folder, 'package/dist/src/cli/flotilla.cjs')
+  const { status, stderr } = spawnSync(
+    process.execPath,
+    ['--import', older, program, '--version'],
+    { encoding: 'utf8' },
+  )
+  expect([status, stderr]).toEqual([1, expect.stringContaining('needs Node 26 or newer')])
+})
+
 test('the examples of the guide are in it, and run from there', () => {
   const guide = readFileSync(join(folder, 'package/docs/integrating.md'), 'utf8')
   const linked = [...guide.matchAll(/\(\.\.\/(examples\/[\w.-]+)\)/g)].map(([, path]) => path!)

@@ -1,4 +1,4 @@
-// Runs tests on other versions of Node: `npm run test:runtimes`, or `npm run test:runtimes -- 26 test/store`.
+// Runs tests on other versions of Node: `npm run test:runtimes`, or `npm run test:runtimes -- 26.4.0 test/store`.
 // The npm package `node` brings the program of each; it is installed in a temporary folder.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 const words = process.argv.slice(2)
-const versions = words.filter((word) => /^\d+$/.test(word))
-const paths = words.filter((word) => !/^\d+$/.test(word))
+const versions = words.filter((word) => /^[\d.]+$/.test(word))
+const paths = words.filter((word) => !/^[\d.]+$/.test(word))
 /** What touches native code, the disk and sockets, and whole clusters. */
 const usual = [
   'test/store',
@@ -21,7 +21,7 @@ const usual = [
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-runtimes-'))
 const failed = []
 try {
-  for (const version of versions.length === 0 ? ['22', '24', '26'] : versions) {
+  for (const version of versions.length === 0 ? ['26.0.0', 'latest'] : versions) {
     const prefix = join(folder, version)
     execFileSync('npm', [
       'install',

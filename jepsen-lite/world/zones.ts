@@ -34,7 +34,7 @@ export async function zonesBy(nodes: readonly { readonly view: AdminView }[]): P
     const members = await view.members()
     if (members === undefined) continue
     for (const { name, zone, role } of members)
-      if (zone !== '' && role !== 'edge') zones.set(zone, [...(zones.get(zone) ?? []), name])
+      if (zone !== '' && role !== 'edge') zones.getOrInsert(zone, []).push(name)
     break
   }
   return zones

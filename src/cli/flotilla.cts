@@ -26,7 +26,18 @@ function load(file: string) {
   return { exports: module.exports, script }
 }
 
+/** npm only warns of `engines`, and nobody reads it for a release archive. */
+function requireNode(): void {
+  const least = 26
+  if (Number.parseInt(process.versions.node) >= least) return
+  console.error(
+    `flotilla: needs Node ${least} or newer, and ${process.execPath} is ${process.version}. Install it: https://nodejs.org`,
+  )
+  process.exit(1)
+}
+
 function run(): void {
+  requireNode()
   // libuv reads this when its pool of threads is first used. Disk syncs and LevelDB share the pool,
   // and with four threads they would wait for each other.
   process.env['UV_THREADPOOL_SIZE'] ??= '8'

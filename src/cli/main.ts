@@ -1,6 +1,5 @@
 import type { CommandModule } from 'yargs'
 import { hideBin } from 'yargs/helpers'
-import { allowFarHosts } from '../tcp/name-lookups.ts'
 import { exitCodes } from './exit-codes.ts'
 import { failureOf } from './failure.ts'
 import { endWithReader, say } from './output.ts'
@@ -10,7 +9,6 @@ import { commandLine } from './command-line.ts'
 async function main(): Promise<void> {
   const words = hideBin(process.argv)
   endWithReader(words[0] === 'serve' || words[0] === 'up')
-  allowFarHosts()
   const failure = await failureOf(async () =>
     commandLine(words, await commandsFor(words[0])).parseAsync(),
   )

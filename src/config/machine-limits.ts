@@ -69,15 +69,13 @@ export function readMachine(): Machine {
 }
 
 /**
- * What V8 lets objects take that last. Its own figure includes the room for new objects, which on a large machine has 192 MiB
- * with Node 24, however small the rest is. A flag may say either part; of several of one name the last counts. Without one, that
- * room is 3 parts in 35 with Node 24, and 192 MiB at most. Before, it was too small to matter. Node 26 has half of that,
- * so there the result is about 4 % too low, which is the safe side.
+ * What V8 lets objects take that last. Its own figure includes the room for new objects, which on a large machine has 96 MiB,
+ * however small the rest is. A flag may say either part; of several of one name the last counts. Without one, we take twice the
+ * usual room for it, 3 parts in 35 and 192 MiB at most: V8 changes it between versions, and too low is the safe side.
  */
 export function heapLimit(
   flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' '),
   ofV8 = getHeapStatistics().heap_size_limit,
-  node = Number.parseInt(process.versions.node),
   memoryBytes = memoryLimit(),
 ): number {
   const said = (flag: string): number => {
@@ -91,7 +89,7 @@ export function heapLimit(
   // V8 rounds a semi-space up to a power of two, and counts three.
   const young = 3 * 2 ** Math.ceil(Math.log2(said('max-semi-space-size'))) * mebibyte
   if (young < ofV8) return ofV8 - young
-  return node < 24 ? ofV8 : ofV8 - Math.min(Math.floor((3 * ofV8) / 35), 192 * mebibyte)
+  return ofV8 - Math.min(Math.floor((3 * ofV8) / 35), 192 * mebibyte)
 }
 
 /** That of the machine, or the limit of the container. */

@@ -168,6 +168,8 @@ function membershipIn(folder: string): Membership {
   const path = join(folder, membershipFile)
   if (known === undefined) {
     statSync(path, { throwIfNoEntry: false }) // throws if the folder cannot be entered
+    if (statSync(folder, { throwIfNoEntry: false })?.isFile() === true)
+      throw new Error(`${folder} is a file, and no folder`)
     const says = 'there is no such file: no node has joined a cluster from this folder'
     const cure =
       'join with --join HOST:PORT --token T; a founder starts with --config FILE --node NAME'

@@ -80,8 +80,8 @@ export class OwnRoom {
   #attach(attachOnly: boolean, done: (code: number) => void): void {
     const [name, attempt] = [this.#name, ++this.#attempts]
     this.#isIn = true
-    let settle: (isLetIn: boolean) => void
-    this.#isLetIn = new Promise((resolve) => (settle = resolve))
+    const { promise, resolve: settle } = Promise.withResolvers<boolean>()
+    this.#isLetIn = promise
     this.#client.request(
       'sub',
       { topic: nameOfRoom(name) },

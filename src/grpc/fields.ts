@@ -33,7 +33,7 @@ export const texts: Kind = {
 
 /** JSON may hold half a character, UTF-8 may not. The library would write it all the same, and clients would end their call. */
 function wellFormed(text: string): string {
-  return text.replace(/\p{Surrogate}/gu, '\ufffd')
+  return text.toWellFormed()
 }
 
 /** Any JSON, as its text in UTF-8. Numbers keep all their digits. */

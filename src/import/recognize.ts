@@ -48,7 +48,7 @@ function onlyMatches(
 ): [string, string][] {
   const holders = new Map<string, string[]>()
   for (const [id, person] of earlier) {
-    for (const mark of marksOf(person)) holders.set(mark, [...(holders.get(mark) ?? []), id])
+    for (const mark of marksOf(person)) holders.getOrInsert(mark, []).push(id)
   }
   const fits = people.map((person) => {
     const ids = new Set(marksOf(person).flatMap((mark) => holders.get(mark) ?? []))

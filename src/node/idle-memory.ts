@@ -1,5 +1,6 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
+import { poolBytes } from '../limits.ts'
 import type { Cancel, Clock, Logger, Timers } from '../ports.ts'
 import { endIdleHashThreads } from '../session/hash-threads.ts'
 import { loadTrim, type Trim } from './allocator.ts'
@@ -40,6 +41,7 @@ const allYoung = '--no-allocation-site-pretenuring'
 /** For a process that is a node and nothing else. Call it after the start: from then on V8 takes no cached code. */
 export function tuneHeap(): void {
   setFlagsFromString(`${heapGrowth} ${allYoung}`)
+  Buffer.poolSize = poolBytes
 }
 
 export interface IdleMemoryDeps {

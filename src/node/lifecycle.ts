@@ -106,7 +106,13 @@ export class Lifecycle {
     this.#mayForce = mayForce
     deps.on('SIGTERM', () => this.signal('SIGTERM'))
     deps.on('SIGINT', () => this.signal('SIGINT'))
-    deps.on('uncaughtException', (error) => this.fatal(error))
+    deps.on('uncaughtException', (error) => {
+      if (!isForgottenFile(error)) return this.fatal(error)
+      log.error(
+        { error: error.message },
+        'a file was left open, and is closed now. Please report this',
+      )
+    })
     deps.on('unhandledRejection', (error) => this.fatal(error))
   }
 
@@ -204,4 +210,16 @@ function textOf(error: unknown): string {
   return cause instanceof Error && !message.includes(cause.message)
     ? `${message}: ${textOf(cause)}`
     : message
+}
+
+/**
+ * Node throws this from no code of ours when it collects a file that nobody has closed. It has closed the file by then, and no
+ * state is in doubt. If a client found a way to leave one open, it could otherwise end every node.
+ */
+function isForgottenFile(error: unknown): error is Error {
+  return (
+    error instanceof Error &&
+    (error as NodeJS.ErrnoException).code === 'ERR_INVALID_STATE' &&
+    error.message.startsWith('A FileHandle object was closed during garbage collection')
+  )
 }

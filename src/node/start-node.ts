@@ -94,8 +94,7 @@ async function startOn(
   let node: RunningNode | undefined
   let apiKey = ''
   let exitCode: number | undefined
-  let end = (_code: number): void => {}
-  const ended = new Promise<number>((done) => (end = done))
+  const { promise: ended, resolve: end } = Promise.withResolvers<number>()
   // A fatal error would end a process of its own. Here the node must be stopped, or it would go on in doubt (P11).
   const exit = (code: number): void => {
     exitCode = code

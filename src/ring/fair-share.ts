@@ -95,11 +95,5 @@ function waterLevel(weights: readonly number[], amount: number, most: number): n
 }
 
 function groupByZone(places: readonly Place[]): Map<string, number[]> {
-  const zones = new Map<string, number[]>()
-  places.forEach(({ zone }, at) => {
-    const members = zones.get(zone)
-    if (members === undefined) zones.set(zone, [at])
-    else members.push(at)
-  })
-  return zones
+  return Map.groupBy(places.keys(), (at) => places[at]!.zone)
 }

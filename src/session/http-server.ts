@@ -34,7 +34,7 @@ import type { SessionOptions } from './session-options.ts'
 import type { SessionMetrics } from './session-metrics.ts'
 import type { SharedLimits } from './shared-limits.ts'
 import { tlsServer } from './tls-server.ts'
-import { OnlyWebSocketsUpgrade, takeUpgrades } from './upgrades.ts'
+import { takeUpgrades, wantsWebSocket } from './upgrades.ts'
 import { ClientSocket, maxBufferedChunks, maxFragments } from './websocket.ts'
 
 /** Where stock clients open their WebSocket (protocol.md 1.1). */
@@ -343,7 +343,7 @@ const httpTexts: Readonly<Record<number, string>> = {
 function serverFor(options: SessionOptions, certificate: CertificateSource | undefined): Server {
   const common = {
     ...socketBuffer,
-    IncomingMessage: OnlyWebSocketsUpgrade,
+    shouldUpgradeCallback: wantsWebSocket,
     maxHeaderSize: options.maxHeaderBytes,
     headersTimeout: options.handshakeMs,
     // Bodies have no time limit: `watchTransfer` demands a minimum rate.

@@ -19,7 +19,7 @@ export interface Outlet {
   destroy(): void
 }
 
-/** From here on a socket asks to wait, bytes. No bound sees what it holds below that, and since Node 22 it would be 64 KiB. */
+/** From here on a socket asks to wait, bytes. No bound sees what it holds below that, and Node's own is 64 KiB. */
 export const socketBuffer = { highWaterMark: 16 * 1024 } as const
 /**
  * Bytes given at once to a socket that has not drained. Such slices show whether the client takes

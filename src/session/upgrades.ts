@@ -1,24 +1,13 @@
-import { IncomingMessage } from 'node:http'
-import type { Server } from 'node:http'
+import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { hasBody } from './request-body.ts'
 
 /**
- * For the option `IncomingMessage` of a server. Java's HttpClient and `curl --http2` offer HTTP/2 in the header `Upgrade` of
- * plain requests, and go on without it if we do. Node takes each offer for an upgrade, by this field of the request.
- * Node 20 lacks the option `shouldUpgradeCallback`, which would do the same.
+ * For the option `shouldUpgradeCallback` of a server. Java's HttpClient and `curl --http2` offer HTTP/2 in the header `Upgrade` of
+ * plain requests, and go on without it if we do. By itself Node takes each offer for an upgrade.
  */
-export class OnlyWebSocketsUpgrade extends IncomingMessage {
-  declare private isOffered: boolean | null // only declared, because the constructor of Node sets it
-
-  get upgrade(): boolean {
-    if (this.isOffered !== true) return false
-    return this.method === 'CONNECT' || this.headers.upgrade?.toLowerCase() === 'websocket'
-  }
-
-  set upgrade(isOffered: boolean | null) {
-    this.isOffered = isOffered
-  }
+export function wantsWebSocket({ headers }: IncomingMessage): boolean {
+  return headers.upgrade?.toLowerCase() === 'websocket'
 }
 
 /**
@@ -35,7 +24,7 @@ export function takeUpgrades(
     this.setTimeout(stallMs, () => this.destroy())
   }
   server.on('upgrade', (request, stream, head) => {
-    // No WebSocket begins with a body. For such a request Node 26 gives a stream that is no socket.
+    // No WebSocket begins with a body. For such a request Node gives a stream that is no socket.
     if (hasBody(request)) return void stream.destroy()
     const socket = stream as Socket
     take(request, socket, head)

@@ -5,7 +5,7 @@ let isAllowed = false
 
 /**
  * Call it before an agent with kept connections sends a request. A server may answer before it has read the whole body, and
- * then reset the connection. Node 20 has stopped listening to that socket by then, so the failed write would end the process.
+ * then reset the connection. Node 26.0 has stopped listening to that socket by then (26.15 has not), so the failed write would end the process.
  * It holds for the whole process from then on, because some libraries show their requests to nobody.
  */
 export function allowEarlyAnswers(): void {

@@ -1,11 +1,7 @@
 import { lookup } from 'node:dns'
 import type { LookupAddress } from 'node:dns'
 import { Resolver } from 'node:dns/promises'
-import {
-  getDefaultAutoSelectFamilyAttemptTimeout,
-  isIP,
-  setDefaultAutoSelectFamilyAttemptTimeout,
-} from 'node:net'
+import { isIP } from 'node:net'
 import type { LookupFunction, Socket } from 'node:net'
 import type { Cancel, Timers } from '../ports.ts'
 
@@ -32,19 +28,6 @@ export function sharing(lookUp: LookupFunction): LookupFunction {
 
 /** For the option `lookup` of connections that all ask in the same way: they name no `family` and no `hints`. */
 export const sharedLookup = sharing(lookup)
-
-/** How long a connection tries one address of a name before it gives that up for the next, ms. It is the default of Node 26. */
-const attemptMs = 500
-
-/**
- * Node 20 and 24 give an address 250 ms, which is too little for the other side of the world. The call then fails if this machine
- * lacks the other family of addresses. It holds for the whole process. A longer time from Node's own flag stays.
- */
-export function allowFarHosts(): void {
-  setDefaultAutoSelectFamilyAttemptTimeout(
-    Math.max(attemptMs, getDefaultAutoSelectFamilyAttemptTimeout()),
-  )
-}
 
 /** If a name has several addresses and none answers, Node's error has no message. This gives it those of all attempts. */
 export function withEachAttempt<T>(error: T): T {

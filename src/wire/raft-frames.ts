@@ -1,6 +1,7 @@
 import { assert } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { maxPartitions } from '../ids/group-id.ts'
+import { poolBytes } from '../limits.ts'
 import type { ConfState, Entry, EntryKind, Snapshot, RaftId } from '../raft/entry.ts'
 import type { Message, MessageKind } from '../raft/message.ts'
 import type { PeerMessage } from './peer-frames.ts'
@@ -138,7 +139,7 @@ function keeper(wire: readonly unknown[]): (data: Uint8Array) => Uint8Array {
     held += value.length
     pinned = Math.max(pinned, value.buffer.byteLength)
   }
-  if (pinned <= Math.max(held * maxPinnedTimes, Buffer.poolSize)) return (data) => data
+  if (pinned <= Math.max(held * maxPinnedTimes, pooledBytes)) return (data) => data
   const copy = Buffer.allocUnsafeSlow(held)
   let filled = 0
   return (data) => {
@@ -150,6 +151,8 @@ function keeper(wire: readonly unknown[]): (data: Uint8Array) => Uint8Array {
 
 /** A view may keep this many times its own size in memory, or one block of Node's pool, as the leader's entry does. */
 const maxPinnedTimes = 4
+/** Node adds room to align the block. */
+const pooledBytes = poolBytes + 64
 
 const noEntries: readonly Entry[] = []
 

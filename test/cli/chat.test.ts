@@ -290,6 +290,11 @@ test('on a terminal the password is not shown', async () => {
   terminal.close()
 })
 
+/** All that waits there. One `read` gives only one chunk. */
+function allOf(output: PassThrough): string {
+  return String(output.read(output.readableLength) ?? '')
+}
+
 /** A terminal of 10 columns that waits for a line. */
 function narrowTerminal() {
   const input = Object.assign(new PassThrough(), { isTTY: true, setRawMode: () => {} })
@@ -297,7 +302,7 @@ function narrowTerminal() {
   const terminal = new StreamTerminal(input, output)
   onTestFinished(() => terminal.close())
   const lines = terminal.lines()
-  return { input, terminal, lines, line: lines.next(), shown: () => String(output.read()) }
+  return { input, terminal, lines, line: lines.next(), shown: () => allOf(output) }
 }
 
 test('a message is not wiped out by typing that takes several rows', async () => {
@@ -345,7 +350,7 @@ test('a question stays while its answer is corrected, and Ctrl-U clears a passwo
   const name = terminal.ask('user name: ', false)
   input.write('annx\u007f\r')
   await name
-  expect(String(output.read())).toContain('\u001b[0Juser name: ann')
+  expect(allOf(output)).toContain('\u001b[0Juser name: ann')
   const password = terminal.ask('password: ', true)
   input.write('wrong\u0015right\u{1f600}\u007f\r')
   expect(await password).toBe('right')

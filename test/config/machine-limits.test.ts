@@ -51,20 +51,14 @@ test('edges: one for each core but one, which share the memory with their node',
 })
 
 test.each([
-  ['', 448],
-  ['--max-old-space-size=256', 256],
-  ['--max-old-space-size=64 --no-warnings --max_old_space_size=256', 256],
-  ['--max-old-space-size=0', 448],
-])('the room for new objects is not divided: with "%s" there are %d MiB', (flags, mebibytes) =>
-  expect(heapLimit(flags, 448 * 2 ** 20, 20)).toBe(mebibytes * 2 ** 20),
-)
-
-test.each([
   ['', 1_120, 1_024],
   ['', 4_288, 4_096],
   ['--max-old-space-size=2048', 2_144, 2_048],
-])('nor with Node 24: with "%s" it says %d MiB, and ends above %d', (flags, says, mebibytes) =>
-  expect(heapLimit(flags, says * 2 ** 20, 24)).toBe(mebibytes * 2 ** 20),
+  ['--max-old-space-size=64 --no-warnings --max_old_space_size=256', 352, 256],
+  ['--max-old-space-size=0', 4_288, 4_096],
+])(
+  'the room for new objects is not divided: with "%s" V8 says %d MiB, of which %d count',
+  (flags, says, mebibytes) => expect(heapLimit(flags, says * 2 ** 20)).toBe(mebibytes * 2 ** 20),
 )
 
 test.each([
@@ -81,15 +75,15 @@ test.each([
 )
 
 test.each([
-  ['--max-semi-space-size=64', 20, 4_288, 4_096],
-  ['--max-semi-space-size=100', 24, 4_480, 4_096],
-  ['--max-semi-space-size=100 --max_semi_space_size=1', 24, 4_099, 4_096],
-  ['--max-old-space-size=200 --max-semi-space-size=100', 24, 584, 200],
-  ['--max-old-space-size-percentage=10', 22, 448, 400],
-  ['--max-old-space-size-percentage 2.5', 24, 292, 100],
-  ['--max-old-space-size-percentage=10 --max-semi-space-size=128', 24, 784, 400],
+  ['--max-semi-space-size=64', 4_288, 4_096],
+  ['--max-semi-space-size=100', 4_480, 4_096],
+  ['--max-semi-space-size=100 --max_semi_space_size=1', 4_099, 4_096],
+  ['--max-old-space-size=200 --max-semi-space-size=100', 584, 200],
+  ['--max-old-space-size-percentage=10', 448, 400],
+  ['--max-old-space-size-percentage 2.5', 292, 100],
+  ['--max-old-space-size-percentage=10 --max-semi-space-size=128', 784, 400],
   // An edge keeps to the size that its data node gives it, although Node prefers the percentage.
-  ['--max-old-space-size-percentage=10 --max-old-space-size=200', 24, 592, 200],
-])('with "%s" Node %d says %d MiB, of which %d count', (flags, node, says, mebibytes) =>
-  expect(heapLimit(flags, says * 2 ** 20, node, 4_000 * 2 ** 20)).toBe(mebibytes * 2 ** 20),
+  ['--max-old-space-size-percentage=10 --max-old-space-size=200', 592, 200],
+])('with "%s" V8 says %d MiB, of which %d count', (flags, says, mebibytes) =>
+  expect(heapLimit(flags, says * 2 ** 20, 4_000 * 2 ** 20)).toBe(mebibytes * 2 ** 20),
 )

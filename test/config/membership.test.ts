@@ -73,7 +73,7 @@ test('a change with which the node would not start is not stored', async () => {
   expect(readFileSync(file, 'utf8')).toBe(before)
 })
 
-test('a folder that cannot be entered is not said to have no member', () => {
+test('a file in place of the folder is not said to have no member', () => {
   const file = import.meta.filename
-  expect(() => memberConfig(file, {}, noOverrides)).toThrow('ENOTDIR')
+  expect(() => memberConfig(file, {}, noOverrides)).toThrow('is a file, and no folder')
 })

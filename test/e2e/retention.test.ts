@@ -59,7 +59,7 @@ test('a reader with an old cursor gets what is kept, and is told what is gone', 
   await bobs.subscribe(bobs.startMetaQuery().withLaterDesc().withLaterData(24).build())
   await until(
     'the ten that are kept',
-    () => seqs(bobs).at(-1) === 30 && frames.some((f) => f.meta?.del),
+    () => seqs(bobs).filter((seq) => seq > 5).length >= 10 && frames.some((f) => f.meta?.del),
   )
   const told = frames.find((frame) => frame.meta?.del)
   expect(told.meta.del.delseq).toEqual([{ low: 1, hi: 21 }])

@@ -287,7 +287,7 @@ describe('downloads', () => {
   test('who has it already is told so', async () => {
     const head = await get({}, url, 'HEAD')
     expect([head.status, head.headers.get('content-length')]).toEqual([200, '600000'])
-    // `fetch` makes a reload of conditions that it is given.
+    // `fetch` adds headers of its own to conditions.
     const status = (condition: Record<string, string>) =>
       new Promise<number | undefined>((go) => {
         const asked = request(world.url(1, url), { headers: { ...signedIn, ...condition } })
@@ -295,6 +295,7 @@ describe('downloads', () => {
       })
     const etag = head.headers.get('etag')!
     expect(await status({ 'if-none-match': etag })).toBe(304)
+    expect(await status({ 'if-none-match': etag, 'cache-control': 'no-cache' })).toBe(304)
     expect(await status({ 'if-none-match': '"other"' })).toBe(200)
     expect(await status({ 'if-modified-since': head.headers.get('last-modified')! })).toBe(304)
     expect((await get({ 'if-range': etag, range: 'bytes=0-1' })).status).toBe(206)

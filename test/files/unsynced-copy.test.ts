@@ -58,4 +58,5 @@ test('a start syncs the copy that a killed node had not', async () => {
     expect.arrayContaining([statSync(path).ino, statSync(dirname(path)).ino]),
   )
   expect(world.unfinished()).toEqual([])
+  disk.end!() // or its file would stay open
 })

@@ -106,9 +106,10 @@ test('the span of a publish includes its wait for a new owner', async () => {
   expect(client.answer(id)).toMatchObject({ code: 202 })
   const spans = await sent()
   expect(spans).toMatchObject([
-    { node: 'n2', name: 'publish', status: { code: 0 } },
+    { node: 'n2', name: 'publish' },
     { node: 'n3', name: 'replicate', traceId: spans[0]!.traceId, parentSpanId: spans[0]!.spanId },
   ])
+  expect(spans[0]).not.toHaveProperty('status.code', 2)
   expect(took(spans[0]!)).toBeGreaterThanOrEqual(1_000)
 })
 

@@ -255,7 +255,7 @@ test('gRPC goes by TLS, too: with the latest certificate, and behind a PROXY hea
   const { port } = proxy.address() as AddressInfo
   const greet = async (name: string): Promise<StockGrpcClient> => {
     const trusted = credentials.createSsl(readFileSync(join(dir, name, 'tls/node.pem')))
-    // The library gives its target as the name of the server, and Node 26 takes no address there.
+    // The library gives its target as the name of the server, and Node takes no address there.
     const client = new StockGrpcClient(`localhost:${port}`, trusted)
     expect((await client.ask('hi', { ver: '0.25' })).code).toBe(201)
     return client

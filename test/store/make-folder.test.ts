@@ -50,7 +50,7 @@ test.for<[path: string, why: string]>([
   ['/proc/backups', 'make a folder in /proc'],
   ['/proc/a/b', 'make a folder in /proc'],
   [join(dir, 'file'), 'is a file'],
-  [join(dir, 'file/below'), 'ENOTDIR'],
+  [join(dir, 'file/below'), `${join(dir, 'file')} is a file`],
   [join(dir, 'link/below'), 'Is it mounted?'],
 ])('%s is refused at once', async ([path, why]) => {
   expect(() => makeFolder(path)).toThrow(why)

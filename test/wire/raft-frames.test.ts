@@ -1,6 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { BrokenInvariant } from '../../src/assert.ts'
+import { poolBytes } from '../../src/limits.ts'
 import type { Entry, Snapshot } from '../../src/raft/entry.ts'
 import { message, messageKinds, type Message } from '../../src/raft/message.ts'
 import { encodeFrames, newReader } from './framing.ts'
@@ -140,9 +141,7 @@ describe('memory that decoded entries hold on to', () => {
   }
 
   test('a small entry in a large frame is copied out', () => {
-    expect(kept(Buffer.from('small'), 50_000).buffer.byteLength).toBeLessThanOrEqual(
-      Buffer.poolSize,
-    )
+    expect(kept(Buffer.from('small'), 50_000).buffer.byteLength).toBeLessThanOrEqual(poolBytes + 64)
   })
 
   test('so is one that msgpackr has read as a view', () => {
