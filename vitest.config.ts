@@ -46,21 +46,6 @@ const outerRooms = ['bench', 'cli', 'import', 'jepsen-lite', 'node', 'tcp', 'web
     return !signs.some((sign) => sign.test(text))
   })
 
-/**
- * For the V8 of Node 20; later ones refuse some of these. Tests run most code only briefly, so to optimise it and to collect
- * garbage took nearly half of their time.
- */
-const lessCompiling = [
-  '--no-turbo-inlining',
-  '--interrupt-budget=400000',
-  '--no-flush-bytecode',
-  '--min-semi-space-size=32',
-  '--max-semi-space-size=32',
-  '--initial-old-space-size=768',
-]
-/** Only shared workers get the flags: the others fork programs, which would inherit them. */
-const shared = { isolate: false, execArgv: process.version.startsWith('v20.') ? lessCompiling : [] }
-
 /** The source as the faulty build has it (jepsen-lite/planted). */
 const patchedSource = {
   name: 'patched-source',
@@ -89,7 +74,7 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'in memory', include: inMemory, exclude: [withMutants], ...shared },
+        test: { name: 'in memory', include: inMemory, exclude: [withMutants], isolate: false },
       },
       {
         extends: true,
@@ -97,7 +82,7 @@ export default defineConfig({
           name: 'outer rooms',
           include: outerRooms,
           exclude: [withMutants, ...inMemory],
-          ...shared,
+          isolate: false,
           setupFiles: ['test/same-priority.ts'],
         },
       },
