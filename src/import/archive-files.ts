@@ -144,7 +144,9 @@ async function zip(path: string): Promise<ArchiveFiles> {
       if (!name.endsWith('/')) entries.set(name.normalize(), Object.assign(entry, unneeded))
       opened.readEntry()
     })
-    opened.once('end', resolve).once('error', reject)
+    opened.once('end', resolve).once('error', (error: Error) => {
+      file.close().then(() => reject(error), reject)
+    })
     opened.readEntry()
   })
   return {

@@ -5,7 +5,7 @@ import type { Cancel, Timers } from '../ports.ts'
 const minBodyBytes = 64 * 1024
 /** After the answer, the rest of a body is read and dropped: so many bytes, for so long. Then the connection is cut. */
 const shortLinger = { ms: 10_000, bytes: 64 * 1024 * 1024 }
-/** Node 20 obeys all headers of a request, but shows only so many. */
+/** Node 26.0 obeys all headers of a request, but shows only so many. 26.15 refuses more with 431. */
 const maxShownHeaders = 1_000
 
 /**

@@ -1,3 +1,4 @@
+import parseAddresses from 'nodemailer/lib/addressparser'
 import { httpHeaders, httpUrl, readSettingsFile } from '../config/settings-file.ts'
 import type { CodeTexts } from './texts.ts'
 
@@ -62,10 +63,23 @@ const schema = {
 /** Throws an Error that names the file and what is wrong with it. */
 export function readCodeSettings(path: string): CodeSettings {
   const settings = readSettingsFile(path, schema) as CodeSettings
-  if (settings.email === undefined || namesServer(settings.email.smtp)) return settings
-  throw new Error(
-    `${path}: email.smtp must be a URL such as smtps://user:password@mail.example.org. In user and password write / as %2F, ? as %3F, # as %23 and % as %25`,
-  )
+  if (settings.email === undefined) return settings
+  if (!namesServer(settings.email.smtp)) {
+    throw new Error(
+      `${path}: email.smtp must be a URL such as smtps://user:password@mail.example.org. In user and password write / as %2F, ? as %3F, # as %23 and % as %25`,
+    )
+  }
+  if (!namesSender(settings.email.from)) {
+    throw new Error(
+      `${path}: email.from must be an address such as Chat <no-reply@example.org>. Put a name with @ in double quotes, and nothing after >`,
+    )
+  }
+  return settings
+}
+
+/** Otherwise nodemailer would refuse every mail. */
+function namesSender(from: string): boolean {
+  return parseAddresses(from, { flatten: true }).some(({ address }) => address !== '')
 }
 
 /** `/`, `?` or `#` in a password end the name of the host before the `@`. Node would print such a URL, password and all. */

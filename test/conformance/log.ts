@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { Unavailable } from '../../src/raft/storage-view.ts'
 import type { ConfState, Entry, HardState, Index, Term } from '../../src/raft/entry.ts'
 import { Compacted } from '../../src/raft/storage-view.ts'
 import type { GroupLog } from '../../src/store/group-log.ts'
@@ -76,7 +77,7 @@ export function logConformance(name: string, create: () => Promise<LogUnderTest>
         0,
       ])
       expect(group.initialState().conf.voters).toEqual([])
-      expect(() => group.term(1)).toThrow('')
+      expect(() => group.term(1)).toThrow(Unavailable)
       expect(log.groups()).toEqual([])
     })
 

@@ -6,6 +6,7 @@ import {
   filesInText,
   fileUrl,
   isFileId,
+  parseFileName,
   parseFileUrl,
 } from '../../src/ids/file-id.ts'
 
@@ -60,4 +61,15 @@ test('the files in a text are found once each, up to a bound', () => {
   const text = `/v0/file/s/short ${z}more {"url":"${x}.png"} ${x} https://example.org${y}?a ${z}`
   expect(filesInText(text, 32)).toEqual([a, b, c])
   expect(filesInText(text, 2)).toEqual([a, b])
+})
+
+test('an operator names a file by its id, its path or a URL', () => {
+  const names = [
+    id,
+    `fil:${id}`,
+    `/v0/file/s/${id}.png`,
+    `https://chat.test/v0/file/s/${id}?asatt=1`,
+  ]
+  expect(names.map(parseFileName)).toEqual(names.map(() => `fil:${id}`))
+  expect(parseFileName('fil:short')).toBe(null)
 })

@@ -4,14 +4,17 @@ import {
   clientTopicName,
   fndTopic,
   grpTopic,
+  isChatOf,
   isP2pUser,
   kindOf,
   meTopic,
+  nobodyOf,
   otherUser,
   p2pName,
   p2pUsers,
   parseTopicName,
   resolveTopic,
+  shownOwner,
   slfTopic,
   soleUser,
   sysTopic,
@@ -227,4 +230,14 @@ describe('topic key', () => {
     expect(() => topicFromKey(new Uint8Array(topicKeyBytes))).toThrow('IDS-7')
     expect(() => topicFromKey(topicKey(group).subarray(1))).toThrow('IDS-7')
   })
+})
+
+test('a group that belongs to nobody shows no owner', () => {
+  expect([shownOwner(group, nobodyOf(group)), shownOwner(group, bob)]).toEqual(['', bob])
+})
+
+test('the chats of a user are those with another, and their saved messages', () => {
+  const names = [p2p, slfTopic(alice), slfTopic(bob), meTopic(alice), group]
+  expect(names.map((name) => isChatOf(name, alice))).toEqual([true, true, false, false, false])
+  expect(isChatOf(p2p, userIdFromBigInt(7n))).toBe(false)
 })

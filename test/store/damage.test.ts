@@ -2,6 +2,7 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { Unavailable } from '../../src/raft/storage-view.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { frameHeadBytes, frameMagic, sealBytes } from '../../src/store/frame.ts'
 import { LogBroken, LogDamaged } from '../../src/store/log.ts'
@@ -271,7 +272,7 @@ describe('a failing disk', () => {
     for (let i = 1; i <= 10; i++)
       await store(log, 1, { entries: run(i, i, 1, `rots-${i}-`.repeat(10)) })
     disk.damage(segmentName(1), flip(find(disk, 'rots-3-') + 5))
-    expect(() => log.group(1).entries(3, 4, 1e6)).toThrow('')
+    expect(() => log.group(1).entries(3, 4, 1e6)).toThrow(Unavailable)
     await expect(log.load(1, 3, 4)).rejects.toBeInstanceOf(LogBroken)
     expect(fatal).toHaveLength(1)
     await log.close()
@@ -287,7 +288,7 @@ describe('space and memory', () => {
     expect(log.stats().memoryBytes).toBeLessThanOrEqual(1_000)
     const group = log.group(1)
     expect([group.term(1), group.term(39), group.term(40)]).toEqual([1, 1, 2])
-    expect(() => group.entries(5, 9, 1e6)).toThrow('')
+    expect(() => group.entries(5, 9, 1e6)).toThrow(Unavailable)
     expect(group.takeMissing()).toEqual({ lo: 5, hi: 9 })
     await log.load(1, 5, 9)
     expect(group.entries(5, 9, 1e6).map(({ data }) => Buffer.from(data).toString())).toEqual([

@@ -47,3 +47,19 @@ test.for([
   expect(() => readCodeSettings(path)).toThrow('%2F')
   expect(() => readCodeSettings(path)).not.toThrow('cd@')
 })
+
+test.for([
+  ['chat@example.org', true],
+  ['Chat <chat@localhost>', true],
+  ['"Chat @ Work" <chat@example.org>', true],
+  ['Chat @ Work <chat@example.org>', false],
+  ['<chat@example.org> Chat', false],
+  ['noreply', false],
+] as const)('the sender %s is taken: %s', ([from, isTaken]) => {
+  const dir = mkdtempSync(join(tmpdir(), 'flotilla-smtp-'))
+  onTestFinished(() => rmSync(dir, { recursive: true }))
+  const path = join(dir, 'codes.json')
+  writeFileSync(path, JSON.stringify({ email: { smtp: 'smtp://localhost', from } }))
+  if (isTaken) expect(readCodeSettings(path).email?.from).toBe(from)
+  else expect(() => readCodeSettings(path)).toThrow('email.from must be an address')
+})
