@@ -77,12 +77,11 @@ export class Visitor {
     return visitor
   }
 
-  /** Signs up at the node at `address`, `host:port`. `photo`: the file of a picture. */
-  static async signUp(
+  /** With the form to sign up, filled in, at the node at `address`, `host:port`. */
+  static async atForm(
     browser: Pick<Browser, 'newContext'>,
     address: string,
     name: string,
-    photo?: string,
   ): Promise<Visitor> {
     const visitor = await Visitor.#arrive(browser, name)
     const { page, login } = visitor
@@ -91,13 +90,29 @@ export class Visitor {
     await page.getByPlaceholder('Login').fill(login)
     await page.getByPlaceholder('Password').fill('secret12')
     await page.getByPlaceholder(/Full name/).fill(name)
-    if (photo !== undefined) {
-      await page.locator('.avatar-upload input[type=file]').setInputFiles(photo)
-      await page.getByRole('button', { name: 'OK' }).click()
-    }
-    await page.getByRole('button', { name: 'Sign up' }).click()
-    await visitor.#newChat.waitFor()
     return visitor
+  }
+
+  /** Signs up at the node at `address`, `host:port`. `photo`: the file of a picture. */
+  static async signUp(
+    browser: Pick<Browser, 'newContext'>,
+    address: string,
+    name: string,
+    photo?: string,
+  ): Promise<Visitor> {
+    const visitor = await Visitor.atForm(browser, address, name)
+    if (photo !== undefined) {
+      await visitor.page.locator('.avatar-upload input[type=file]').setInputFiles(photo)
+      await visitor.page.getByRole('button', { name: 'OK' }).click()
+    }
+    await visitor.sendForm()
+    return visitor
+  }
+
+  /** Sends the form to sign up, and waits for the list of chats. */
+  async sendForm(): Promise<void> {
+    await this.page.getByRole('button', { name: 'Sign up' }).click()
+    await this.#newChat.waitFor()
   }
 
   /** Another tab of the same browser. */
