@@ -324,6 +324,18 @@ const rightsChanges = [
 const leaving = 'onLeaveTopic:this.props.onLeaveTopic,'
 const deleteChange = [leaving, `${leaving}onDeleteTopic:this.props.onDeleteTopic,`]
 
+/**
+ * "Sign up" was on while the photo was scaled, and off only after that. So a click made an account without the photo, or was lost:
+ * `[of the app, ours]`.
+ */
+const signUpChanges = [
+  ['newAvatarMime:null}),d&&this.uploadAvatar(', 'newAvatarMime:null,buttonDisabled:!!d}),d&&this.uploadAvatar('],
+  [
+    'l(e)).catch(e=>this.props.onError(e.message,"err"))',
+    'l(e)).catch(e=>{this.setState({buttonDisabled:!1}),this.props.onError(e.message,"err")})',
+  ],
+]
+
 /** A script of the app, as this page needs it. */
 export function changedScript(file, original, version) {
   let text = original
@@ -374,6 +386,9 @@ export function changedScript(file, original, version) {
   }
   if (text.includes(callChanges[0][0]) && !text.includes('jsxDEV'))
     for (const [old, by] of callChanges) text = replaced(text, old, by)
+  // The package also has this form as older versions made it, with `createElement`. No page loads those.
+  if (text.includes('"newacc"') && text.includes('.jsx)('))
+    for (const change of signUpChanges) text = replaced(text, ...change)
   if (text.includes('this.props.onDeleteTopic(')) text = replaced(text, ...deleteChange)
   if (text.includes('id:"image-preview"')) text = replaced(text, ...previewChange)
   if (file === 'tinode.prod.js')
