@@ -336,6 +336,17 @@ const signUpChanges = [
   ],
 ]
 
+/** "OK" emptied the whole page if a photo was not shown yet, or could not be read: `[of the app, ours]`. */
+const cropper = 'source:this.props.avatar,onChange:this.handleChange'
+const cropButton = 'onClick:this.handleSubmit,children:(0,o.jsx)(a.FormattedMessage,{id:"button_ok"'
+const cropChanges = [
+  [cropButton, `disabled:!this.state.width,${cropButton}`],
+  ['onLoad:this.initScaling', 'onLoad:this.initScaling,onError:this.props.onError'],
+  [cropper, `${cropper},onError:()=>this.props.onError("Image format unrecognized","err")`],
+  // React cannot draw an Error.
+  ['e.height)}).catch(e=>{this.props.onError(e)})', 'e.height)}).catch(e=>{this.props.onError(e.message,"err")})'],
+]
+
 /** A script of the app, as this page needs it. */
 export function changedScript(file, original, version) {
   let text = original
@@ -359,6 +370,7 @@ export function changedScript(file, original, version) {
       text = replaced(text, ...change)
     for (const change of [unprovedChange, noTokenChange, guessChange, otherGuessChange])
       text = replaced(text, ...change)
+    for (const change of cropChanges) text = replaced(text, ...change)
     text = replaced(text, ...readyChange)
     text = replaced(text, ...forwardChange)
     text = replaced(text, ...alertChange)

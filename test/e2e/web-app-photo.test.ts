@@ -67,4 +67,42 @@ describe.runIf(hasBrowser)('a photo in the form to sign up', { timeout: 120_000 
     await ben.sendForm()
     expect(ben.complaints).toEqual([])
   })
+
+  test('"OK" is off until the page shows the photo', async () => {
+    const cleo = await atForm('Cleo')
+    await cleo.page.evaluate(`window.shown = new Promise((resolve) => {
+      document.addEventListener('load', (event) => {
+        if (!event.isTrusted || !event.target.matches('.cropper img')) return
+        event.stopPropagation()
+        resolve(event.target)
+      }, true)
+    }); undefined`)
+    await choose(cleo, photo)
+    expect(await cleo.button('OK').isDisabled()).toBe(true)
+    await cleo.page.evaluate(`shown.then((image) => image.dispatchEvent(new Event('load')))`)
+    await cleo.button('OK').click()
+    await cleo.sendForm()
+    expect(cleo.complaints).toEqual([])
+  })
+
+  test('if the browser cannot read it, the page says so, and the form can be sent without it', async () => {
+    const dan = await atForm('Dan')
+    await choose(dan, Buffer.from('no picture'))
+    expect(await dan.button('OK').isDisabled()).toBe(true)
+    await dan.page.getByText('Image format unrecognized').waitFor()
+    await dan.button('Cancel').click()
+    await dan.sendForm()
+    expect(dan.complaints).toEqual([])
+  })
+
+  test('if it cannot be cropped, the page says so, and stays', async () => {
+    const eve = await atForm('Eve')
+    await holdStep(eve, 1)
+    await choose(eve, photo)
+    await eve.button('OK').click()
+    await eve.page.evaluate('goOn(false)')
+    const said = () => eve.page.locator('body').innerText()
+    await expect.poll(said, { timeout: 20_000 }).toContain('Unsupported image format')
+    expect(eve.complaints).toEqual([])
+  })
 })
