@@ -15,7 +15,7 @@ const knownComplaint = "Cannot read properties of undefined (reading 'topic')"
 const hangUpComplaint = 'data channel error'
 
 /**
- * Debian's; there is none to download. Tests with it may try three times: page, browser and cluster share
+ * Debian's; there is none to download. Some tests with it may try three times: page, browser and cluster share
  * two cores with other tests.
  */
 const chromiumPath = '/usr/bin/chromium'

@@ -8,7 +8,7 @@ import { picture } from './picture.ts'
 
 test.runIf(hasBrowser)(
   'the official web app: photos, a group, pictures, files, deleting for all, a call, another node',
-  { retry: 2, timeout: 300_000 },
+  { timeout: 300_000 },
   async () => {
     await using cluster = await TestCluster.start(3, {
       'ice-servers': ['stun:127.0.0.1:3478'],
