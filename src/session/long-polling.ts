@@ -200,7 +200,7 @@ export class LongPolling {
     if (response.destroyed) return giveBack()
     // The message has left the queue of its session, but it stays in memory if the client does not read the response.
     const { untaken } = this.#deps.queueBounds
-    let isCut = false // Node 20 calls such a response finished
+    let isCut = false // Node 26.0 (but not 26.15) calls such a response finished
     const reader = {
       cut: (): void => {
         isCut = true
