@@ -5,8 +5,8 @@ interface Inside {
 }
 
 /**
- * Destroys a socket whose connection the kernel has ended. Node's TLS does not report a failed write of its own, or of
- * HTTP/2 on Node 20. All later writes then wait for ever, and so does `end`.
+ * Destroys a socket whose connection the kernel has ended. Node's TLS does not report a failed write of its own, nor, on
+ * Node 26.0 (but not 26.15), one of HTTP/2. All later writes then wait for ever, and so does `end`.
  */
 export function cutIfGone(socket: Socket): void {
   // `remoteAddress` asks the same, but only once.
