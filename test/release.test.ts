@@ -4,7 +4,7 @@ import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { freePorts } from '../jepsen-lite/world/free-ports.ts'
+import { successivePorts } from '../jepsen-lite/world/free-ports.ts'
 import { until } from './e2e/cluster.ts'
 import { root } from './tidy-scan.ts'
 
@@ -22,7 +22,7 @@ test('the archive of a release runs where it is unpacked, and needs nothing but 
   const ran = execFileSync(program, ['--version'], { env, encoding: 'utf8' })
   expect(basename(archive)).toBe(`flotilla-${ran.trim()}.tar.gz`)
 
-  const [port] = await freePorts(1)
+  const port = await successivePorts(4)
   const up = ['up', '--nodes', '1', '--dir', join(folder, 'cluster'), '--base-port', String(port)]
   const cluster = spawn(program, up, { env, cwd: folder, stdio: ['ignore', 'pipe', 'pipe'] })
   let said = ''

@@ -226,6 +226,13 @@ describe('habits', () => {
     expect(wrong.map(({ path }) => path)).toEqual([])
   })
 
+  test('tests take no ports that the system may give to another before they listen', () => {
+    const wrong = tests.filter(({ text }) =>
+      importsOf(text).some(({ from }) => from.endsWith('src/node/free-ports.ts')),
+    )
+    expect(wrong.map(({ path }) => path)).toEqual([])
+  })
+
   test('no catch is empty, and no console outside the command line', () => {
     const wrong = [...src, ...bench].filter(({ path, text }) => {
       const code = bareCode(text)

@@ -29,6 +29,15 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports
 }
 
+/** The first of `count` such ports in a row, as `--base-port` needs them. They use up a lane. */
+export async function successivePorts(count: number): Promise<number> {
+  if (count >= lanePorts) throw new RangeError(`a lane has no ${count} ports`)
+  for (;;) {
+    const row = (await takeLane()).slice(0, count)
+    if ((await Promise.all(row.map(isFree))).every(Boolean)) return row[0]!
+  }
+}
+
 async function takeLane(): Promise<number[]> {
   for (let tries = 0; tries < maxLanes; tries++) {
     const first = lowest + lanePorts * randomInt(Math.floor((highest + 1 - lowest) / lanePorts))

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { p2pUsers } from '../../src/ids/topic-name.ts'
-import { freePorts } from '../../src/node/free-ports.ts'
+import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import type { EmbeddedNode } from '../../src/node/start-node.ts'
 import { ApiClient } from '../e2e/api-client.ts'
@@ -12,7 +12,7 @@ let users = 0
 const tooDeep = JSON.parse('['.repeat(40) + ']'.repeat(40)) as unknown
 
 beforeAll(async () => {
-  const [port] = await freePorts(1, '127.0.0.1')
+  const [port] = await freePorts(1)
   node = await startNode({ options: { 'goim-listen': [`tcp://127.0.0.1:${port}`] } }) // for open groups
   api = new ApiClient(node.api, await node.newAppKey())
 })

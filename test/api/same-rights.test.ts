@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { freePorts } from '../../src/node/free-ports.ts'
+import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import type { EmbeddedNode } from '../../src/node/start-node.ts'
 import { ApiClient } from '../e2e/api-client.ts'
@@ -10,7 +10,7 @@ let node: EmbeddedNode
 let api: ApiClient
 
 beforeAll(async () => {
-  const [port] = await freePorts(1, '127.0.0.1')
+  const [port] = await freePorts(1)
   const openGroups = { 'goim-listen': [`tcp://127.0.0.1:${port}`] }
   node = await startNode({ options: { 'anonymous-sign-up': 'yes', ...openGroups } })
   api = new ApiClient(node.api, await node.newAppKey())

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
 import type { Credentials } from '../../src/cli/cluster/admin-client.ts'
 import { askAny, findCluster } from '../../src/cli/cluster/find-cluster.ts'
@@ -76,10 +77,7 @@ test('a node that starts is named once in the complaint', async () => {
 })
 
 test('where nobody listens, the complaint says how to start', async () => {
-  const node = createServer().listen(0, '127.0.0.1')
-  await once(node, 'listening')
-  const address = `127.0.0.1:${(node.address() as AddressInfo).port}`
-  await once(node.close(), 'close')
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`
   const asked = askAny([{ name: 'n1', admin: new AdminClient(address) }], (it) => it.status())
   await expect(asked).rejects.toThrow(
     /nobody listens there\nStart the nodes: systemctl start flotilla/,

@@ -22,7 +22,7 @@ import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
 import { noOverrides } from '../../src/config/config.ts'
 import type { Options } from '../../src/config/options.ts'
-import { freePorts } from '../../src/node/free-ports.ts'
+import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { draftConfig, readMembership } from '../../src/config/membership.ts'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
 import type { NodeFacts } from '../../src/admin/facts.ts'
@@ -115,7 +115,7 @@ test('places to listen that are taken, or of another machine, are not inherited'
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   onTestFinished(() => void server.close())
   const taken = (server.address() as AddressInfo).port
-  const [free] = await freePorts(1, '127.0.0.1')
+  const [free] = await freePorts(1)
   const options = await inherited({
     'grpc-listen': [`127.0.0.1:${taken}`],
     'goim-listen': [`tcp://127.0.0.1:${free}`, `ws://127.0.0.1:${taken}`],
@@ -129,7 +129,7 @@ test('places to listen that are taken, or of another machine, are not inherited'
 })
 
 test('places to listen that are free here are inherited, unless the node is given its own', async () => {
-  const [grpc, goim, kim, base] = await freePorts(4, '127.0.0.1')
+  const [grpc, goim, kim, base] = await freePorts(4)
   const kept = { 'grpc-listen': [`127.0.0.1:${grpc}`], 'edge-base-port': base! }
   const others = {
     'goim-listen': [`tcp://127.0.0.1:${goim}`],
@@ -322,7 +322,7 @@ test.for([
   ['--grpc-listen TAKEN', 'grpc-listen cannot be used'],
   ['--goim-listen tcp://TAKEN', 'goim-listen cannot be used'],
 ] as const)('a node that could not start with %s does not join', async ([flags, says]) => {
-  const free = `127.0.0.1:${(await freePorts(1, '127.0.0.1'))[0]}`
+  const free = `127.0.0.1:${(await freePorts(1))[0]}`
   const words = flags.replace('TAKEN', admin.address).replaceAll('FREE', free).split(' ')
   await expect(serve(...words)).rejects.toThrow(says)
   expect(meta.state().members).toHaveLength(1)

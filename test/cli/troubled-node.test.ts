@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { ClusterCut, EmptyCluster } from '../../src/cli/cluster/backup-client.ts'
 import { findCluster } from '../../src/cli/cluster/find-cluster.ts'
 import { makeOwnCertificates, ownTlsOptions } from '../../src/cli/cluster/own-certificates.ts'
@@ -44,14 +45,15 @@ test('a restore that broke off is named, also after a restart, until it is finis
     expect(out).not.toContain('majority')
     await expect(ClusterCut.take(admin())).rejects.toThrow(cure)
   }
-  node = await startNode({ data, options })
+  const client = `127.0.0.1:${(await freePorts(1))[0]}`
+  node = await startNode({ data, options, client })
   const broken = new EmptyCluster(admin())
   await broken.prepare('b1')
   await broken.put(1, encodeEffects([{ key: restoringKey, value: Buffer.from('b1') }]))
   await expectNamed()
 
   await node.close()
-  node = await startNode({ data, options, client: node.client })
+  node = await startNode({ data, options, client })
   // The node is ready a moment before its partitions have read their rows.
   await expect.poll(async () => (await admin().status()).restore).toBeTruthy()
   await expectNamed()

@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { successivePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { LocalCluster } from '../../src/cli/cluster/local-cluster.ts'
 import { packageFolder } from '../../src/node/version.ts'
 
@@ -35,8 +36,8 @@ interface Up {
   err(): string
 }
 
-/** Of this test file alone; other tests that run beside it start clusters as well. */
-const basePort = String(14_000 + (process.pid % 200) * 20)
+/** Four ports for each of three nodes. */
+const basePort = String(await successivePorts(12))
 
 function up(...more: string[]): Up {
   const child = spawn(
@@ -217,7 +218,7 @@ test('a log that somebody has removed is no reason for up to end', async () => {
   const options = {
     dir,
     nodes: 1,
-    basePort: undefined,
+    basePort: Number(basePort),
     name: 'local',
     options: {},
     environment: {},

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { FlotillaClient, MessageList, Publisher } from '../../src/client/client.ts'
 import type { CallOutcome } from '../../src/client/client.ts'
-import { freePorts } from '../../src/node/free-ports.ts'
+import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import type { EmbeddedNode } from '../../src/node/start-node.ts'
 import { ApiClient } from '../e2e/api-client.ts'
@@ -13,7 +13,7 @@ const clients: FlotillaClient[] = []
 let users = 0
 
 beforeAll(async () => {
-  const [port] = await freePorts(1, '127.0.0.1')
+  const [port] = await freePorts(1)
   node = await startNode({ options: { 'goim-listen': [`tcp://127.0.0.1:${port}`] } }) // for open groups
   api = new ApiClient(node.api, await node.newAppKey())
 })

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { factsOf } from '../../jepsen-lite/world/admin-view.ts'
-import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
+import { freePorts, successivePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { logProblems } from '../../jepsen-lite/world/log-problems.ts'
 import { NodeProcess } from '../../jepsen-lite/world/node-process.ts'
 
@@ -192,6 +192,13 @@ test('free ports are free, and given once, to this process and to others', async
   for (const { stdin } of others) stdin.end()
   expect(ports).toHaveLength(240)
   expect(new Set(ports).size).toBe(240)
+})
+
+test('ports in a row are given once, too', async () => {
+  const firsts = [await successivePorts(63), await successivePorts(12)]
+  const rows = [63, 12].flatMap((length, i) => Array.from({ length }, (_, n) => firsts[i]! + n))
+  expect(new Set([...rows, ...(await freePorts(70))]).size).toBe(145)
+  await expect(successivePorts(64)).rejects.toThrow('no 64 ports')
 })
 
 test('answers of a node become facts', () => {

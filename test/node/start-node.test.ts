@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import { expect, test, vi } from 'vitest'
+import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import type { NodeStatus } from '../../src/admin/facts.ts'
 import { FlotillaNode } from '../../src/node/node.ts'
 import { NodeRun } from '../../src/node/run-node.ts'
@@ -14,19 +15,19 @@ import { ApiClient } from '../e2e/api-client.ts'
 
 test('a node in a program: two at a time, and data that stays', { timeout: 60_000 }, async () => {
   const data = mkdtempSync(join(tmpdir(), 'flotilla-own-'))
-  const first = await startNode({ data })
-  const other = await startNode()
-  expect(new Set([first.client, first.api, other.client, other.api]).size).toBe(4)
+  const [client, api] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string]
+  const first = await startNode({ data, client, api })
+  const [other, third] = [await startNode(), await startNode()]
+  expect(new Set([other.client, other.api, third.client, third.api]).size).toBe(4)
   const key = await first.newAppKey()
   const user = await new ApiClient(first.api, key).post('/v1/users', { externalId: 'shop:1' })
   expect(user.status).toBe(201)
   expect((await new ApiClient(other.api, key).get('/v1/users/shop:1')).status).toBe(401)
   const route = await fetch(`http://${first.client}/route`)
   expect([route.status, await route.json()]).toEqual([200, { addresses: [first.client] }])
-  await Promise.all([first.close(), first.close(), other.close()])
+  await Promise.all([first.close(), first.close(), other.close(), third.close()])
   expect(await first.ended).toBe(0)
 
-  const { client, api } = first
   const again = await startNode({ data, client, api })
   const found = await new ApiClient(again.api, key).get('/v1/users/shop:1')
   expect(found.body).toMatchObject({ user: user.body.user })

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream'
 import Provider from 'oidc-provider'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { FlotillaClient } from '../../src/client/client.ts'
 import { splitAddress } from '../../src/config/address.ts'
 import { hasBrowser, openBrowser } from '../e2e/browser.ts'
@@ -99,10 +100,7 @@ test(
     const server = createServer()
     await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
     const issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-    const free = createServer()
-    await new Promise<void>((listening) => free.listen(0, '127.0.0.1', listening))
-    const client = `127.0.0.1:${(free.address() as AddressInfo).port}`
-    await new Promise((closed) => free.close(closed))
+    const client = `127.0.0.1:${(await freePorts(1))[0]}`
     const page = await behindProxy(client, '/team/chat')
     const known = { clientId: 'chat', clientSecret: 'a-secret-of-the-chat' }
     const provider = new Provider(issuer, {
