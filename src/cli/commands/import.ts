@@ -3,13 +3,12 @@ import { join, resolve } from 'node:path'
 import { createSecureContext } from 'node:tls'
 import type { SecureContext } from 'node:tls'
 import type { CommandModule } from 'yargs'
-import type { AppRequest, KnownApp } from '../../admin/apps.ts'
 import { isAddress } from '../../config/address.ts'
 import { loadCluster, noOverrides } from '../../config/config.ts'
 import { writeDurably } from '../../config/durable-file.ts'
 import type { ApiCalls, ApiPlace } from '../../import/api-calls.ts'
 import type { ImportReport } from '../../import/importer.ts'
-import type { ImportKey, ImportProgress } from '../../import/import-progress.ts'
+import type { ImportProgress } from '../../import/import-progress.ts'
 import { ImportRefused } from '../../import/import-refused.ts'
 import { makeFolder } from '../../store/make-folder.ts'
 import { syncName } from '../../store/sync-path.ts'
@@ -19,8 +18,8 @@ import { clusterFileOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
-import { askPeople, jsonOption, newApp } from './people-call.ts'
-import { unlessEnded } from './revoke.ts'
+import { endKey, keyFor, refuseBesideOther } from './import-key.ts'
+import { jsonOption } from './people-call.ts'
 
 type ImportArguments = Whereabouts & {
   readonly archive: string
@@ -37,9 +36,6 @@ type ImportArguments = Whereabouts & {
 
 /** How often progress is shown, ms: to people, and in a file. */
 const showEveryMs = process.stderr.isTTY ? 1_000 : 10_000
-const scopes: AppRequest['scopes'] = ['send', 'read', 'users', 'groups']
-/** By this the keys of imports are known. */
-const note = 'flotilla import'
 
 /** Brings the people, groups and messages of another chat system. */
 export const importCommand: CommandModule<object, ImportArguments> = {
@@ -317,43 +313,6 @@ function hostAndPort(text: string): string {
   const address = text.startsWith('https://') && !isAddress(bare) ? `${bare}:443` : bare
   if (isAddress(address)) return address
   throw new CommandFailed('usage', `--api takes host:port or https://host:port, not ${text}`)
-}
-
-/** That of the run before, if it was interrupted: then the cluster knows what it has had already. */
-async function keyFor(where: Whereabouts, progress: ImportProgress): Promise<ImportKey> {
-  const known = await progress.app()
-  if (known !== undefined) {
-    const apps = await askPeople(where, (admin) => admin.people<KnownApp[]>('GET', ['apps']))
-    if (apps.some(({ id }) => id === known.id)) return known
-    say(
-      'The cluster does not know the key of the interrupted run. Its messages are recognised. But a group or an account that it was just making may come twice: the first group stays empty, and the second account has a number behind its login name.',
-    )
-  }
-  const body = { note, scopes, as: '', perSecond: 100_000 }
-  const made = await newApp(where, body)
-  await progress.knowApp(made)
-  return made
-}
-
-/** Another import may bring the same archive, and have no group yet that shows it. Each makes its key first, so one of two sees the other. */
-async function refuseBesideOther(where: Whereabouts, own: ImportKey): Promise<void> {
-  const apps = await askPeople(where, (admin) => admin.people<KnownApp[]>('GET', ['apps']))
-  const other = apps.find((it) => it.note === note && it.id !== own.id)
-  if (other === undefined) return
-  throw new ImportRefused(
-    `another import is under way or was interrupted, and both might bring the same people and messages. Let it finish, or go on from where it ended: say --progress with its folder (ARCHIVE.import). If this is another archive, say --progress with a new folder. If you give it up, whoever it has brought may get a second account: flotilla app revoke ${other.id}`,
-  )
-}
-
-async function endKey(
-  where: Whereabouts,
-  progress: ImportProgress,
-  { id }: ImportKey,
-): Promise<void> {
-  await askPeople(where, (admin) =>
-    unlessEnded(admin.people('DELETE', ['apps', id]), 'no-such-app', {}),
-  )
-  await progress.forgetApp()
 }
 
 /** Returns the file with the passwords that people get. Null: nobody does. */

@@ -1,0 +1,48 @@
+import type { AppRequest, KnownApp } from '../../admin/apps.ts'
+import type { ImportKey, ImportProgress } from '../../import/import-progress.ts'
+import { ImportRefused } from '../../import/import-refused.ts'
+import type { Whereabouts } from '../cluster/find-cluster.ts'
+import { say } from '../output.ts'
+import { askPeople, newApp } from './people-call.ts'
+import { unlessEnded } from './revoke.ts'
+
+const scopes: AppRequest['scopes'] = ['send', 'read', 'users', 'groups']
+/** By this the keys of imports are known. */
+const note = 'flotilla import'
+
+/** That of the run before, if it was interrupted: then the cluster knows what it has had already. */
+export async function keyFor(where: Whereabouts, progress: ImportProgress): Promise<ImportKey> {
+  const known = await progress.app()
+  if (known !== undefined) {
+    const apps = await askPeople(where, (admin) => admin.people<KnownApp[]>('GET', ['apps']))
+    if (apps.some(({ id }) => id === known.id)) return known
+    say(
+      'The cluster does not know the key of the interrupted run. Its messages are recognised. But a group or an account that it was just making may come twice: the first group stays empty, and the second account has a number behind its login name.',
+    )
+  }
+  const body = { note, scopes, as: '', perSecond: 100_000 }
+  const made = await newApp(where, body)
+  await progress.knowApp(made)
+  return made
+}
+
+/** Another import may bring the same archive, and have no group yet that shows it. Each makes its key first, so one of two sees the other. */
+export async function refuseBesideOther(where: Whereabouts, own: ImportKey): Promise<void> {
+  const apps = await askPeople(where, (admin) => admin.people<KnownApp[]>('GET', ['apps']))
+  const other = apps.find((it) => it.note === note && it.id !== own.id)
+  if (other === undefined) return
+  throw new ImportRefused(
+    `another import is under way or was interrupted, and both might bring the same people and messages. Let it finish, or go on from where it ended: say --progress with its folder (ARCHIVE.import). If this is another archive, say --progress with a new folder. If you give it up, whoever it has brought may get a second account: flotilla app revoke ${other.id}`,
+  )
+}
+
+export async function endKey(
+  where: Whereabouts,
+  progress: ImportProgress,
+  { id }: ImportKey,
+): Promise<void> {
+  await askPeople(where, (admin) =>
+    unlessEnded(admin.people('DELETE', ['apps', id]), 'no-such-app', {}),
+  )
+  await progress.forgetApp()
+}
