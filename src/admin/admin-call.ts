@@ -9,7 +9,7 @@ import { parseKeepingNumbers } from '../wire/exact-numbers.ts'
 
 /** One request to the admin address of a node. */
 export interface AdminCall {
-  readonly method: 'GET' | 'POST' | 'DELETE'
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
   readonly path: string
   /** Bytes are sent as they are, anything else as JSON. */
   readonly body?: unknown

@@ -6,6 +6,7 @@ import { sendRefusal } from './admin-changes.ts'
 import { adminRefusals } from './admin-refusals.ts'
 import type { AppRequest } from './apps.ts'
 import type { Orderer, People } from './people.ts'
+import { passwordSchema } from './random-password.ts'
 
 /** What requests about people need from the admin endpoints. */
 export interface PeopleRoutesDeps {
@@ -27,7 +28,7 @@ interface RouteRequest {
 }
 
 type Route = readonly [
-  method: 'GET' | 'POST' | 'DELETE',
+  method: 'GET' | 'POST' | 'PUT' | 'DELETE',
   url: string,
   run: (people: People, request: RouteRequest) => Promise<AdminAnswer<unknown>>,
   /**
@@ -85,6 +86,15 @@ const routes: readonly Route[] = [
     (to, { body, orderer }) => to.createAdministrator((body as { login: string }).login, orderer),
     { login: { type: 'string' } },
   ],
+  [
+    'PUT',
+    '/v1/administrators',
+    (to, { body, orderer }) => {
+      const { login, password } = body as { login: string; password: string }
+      return to.createAdministrator(login, orderer, password)
+    },
+    { login: { type: 'string' }, password: passwordSchema },
+  ],
   ['GET', '/v1/users', (to, it) => find(to, 'users', it)],
   ['GET', '/v1/users/:who', (to, { params }) => to.account(who(params))],
   [
@@ -109,6 +119,13 @@ const routes: readonly Route[] = [
     'POST',
     '/v1/users/:who/password',
     (to, { params, query, by }) => to.resetPassword(who(params), by, query['login']),
+  ],
+  [
+    'PUT',
+    '/v1/users/:who/password',
+    (to, { params, query, body, by }) =>
+      to.resetPassword(who(params), by, query['login'], (body as { password: string }).password),
+    { password: passwordSchema },
   ],
   [
     'POST',

@@ -64,7 +64,7 @@ export interface FoundPage {
 export interface NewPassword {
   readonly uid: UserId
   readonly login: string
-  /** It is in this answer and nowhere else. */
+  /** The cluster keeps only its hash. */
   readonly password: string
 }
 
@@ -115,15 +115,15 @@ export class People {
 
   // --- accounts ---
 
-  /** A new account of level `root`, with a password that is made here. */
+  /** A new account of level `root`, with a password that is made here unless one is given. */
   async createAdministrator(
     said: string,
     { admin, key }: Orderer,
+    password = randomPassword(),
   ): Promise<AdminAnswer<NewPassword>> {
     const login = normalName(said)
     if (faultOfLogin(login, 2) !== null) return refusalOf('bad-login', login)
     const uid = this.#deps.newUser()
-    const password = randomPassword()
     const secret = await this.#deps.hash(password)
     const account = {
       uid,
@@ -139,11 +139,11 @@ export class People {
     const claimed = await orderFrom(this.#deps.topics, `nam:basic:${login}`, claim)
     if (!claimed.ok) return claimed
     if (claimed.value !== 'ok') return refusalOf('login-taken', login)
-    // An earlier attempt has made the account, and its password was lost with the answer.
+    // An earlier attempt has made the account, perhaps with another password.
     const holder = await this.#find(key === undefined ? uid : login)
     if (!holder.ok && holder.error !== 'no-such-user') return holder
     if (holder.ok && holder.value === uid) return { ok: true, value: { uid, login, password } }
-    const reset = await this.resetPassword(login, admin)
+    const reset = await this.resetPassword(login, admin, undefined, password)
     // The account appears a moment after its name.
     return !reset.ok && reset.error === 'no-such-user' ? refusalOf('no-answer') : reset
   }
@@ -199,9 +199,13 @@ export class People {
    * Everybody who is logged in with the old one is out. `said`: the login name from now on. Missing: the one that the account
    * has, in lower case. A name that does not lead to the account is claimed for it.
    */
-  async resetPassword(who: string, by: string, said?: string): Promise<AdminAnswer<NewPassword>> {
+  async resetPassword(
+    who: string,
+    by: string,
+    said?: string,
+    password = randomPassword(),
+  ): Promise<AdminAnswer<NewPassword>> {
     const { topics } = this.#deps
-    const password = randomPassword()
     const secret = await this.#deps.hash(password)
     const found = await this.#toUser(who, { kind: 'card' })
     if (!found.ok) return found

@@ -181,9 +181,9 @@ test.for(['app', 'invite', 'token'])('%s new says when it may have made two', as
 })
 
 test.for(['admin create carl', 'users reset-password carl'])(
-  '%s says that its password may be replaced',
+  '%s goes on, and has nothing to warn of',
   async (line) => {
-    await printed(line, await losing([/POST/]))
-    expect(err).toContain('replaces this password')
+    await printed(line, await losing([/PUT/]))
+    expect(err).toBe('')
   },
 )

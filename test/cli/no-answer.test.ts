@@ -128,7 +128,7 @@ test('a backup that is saved has succeeded, although its node ends afterwards', 
 })
 
 test.for([
-  ['users reset-password anna', /POST/, true],
+  ['users reset-password anna', /PUT/, true],
   ['nodes activate n1', /POST/, true],
   ['users log-out anna', /GET/, false],
 ] as const)('%s, whose node ends at %s, may be done: %s', async ([line, at, may]) => {

@@ -109,8 +109,7 @@ test('a command that repeats itself, because the answer was lost, says what it d
   writeFileSync(config, founded.replace(first!.admin, `127.0.0.1:${port}`))
   const change = async (...words: string[]): Promise<any> => {
     const { code, out, error } = await runProgram(...words, '--config', config, '--json')
-    const warning = words[1] === 'create' ? expect.stringContaining('replaces this password') : ''
-    expect({ code, error }).toEqual({ code: 0, error: warning })
+    expect({ code, error }).toEqual({ code: 0, error: '' })
     return JSON.parse(out)
   }
   expect(await change('users', 'suspend', 'ben')).toMatchObject({ changed: true })

@@ -31,6 +31,7 @@ import {
   AdminUnclear,
   despiteBreaks,
   isBreak,
+  UnknownRequest,
   withGrowingTime,
 } from './admin-failures.ts'
 import { sentChanges } from './sent-changes.ts'
@@ -231,7 +232,7 @@ export class AdminClient {
    * parts behind `/v1`. `key`: so that a repetition is known as one.
    */
   async people<T>(
-    method: 'GET' | 'POST' | 'DELETE',
+    method: AdminCall['method'],
     path: readonly string[],
     {
       query = {},
@@ -274,7 +275,7 @@ export class AdminClient {
   }
 
   async #change(
-    method: 'GET' | 'POST' | 'DELETE',
+    method: AdminCall['method'],
     path: string,
     body?: unknown,
     key?: string,
@@ -298,7 +299,7 @@ export class AdminClient {
 
   /** The first time without the admin token. If the node wants it, or another one by now, the node names its cluster. */
   async #call(
-    method: 'GET' | 'POST' | 'DELETE',
+    method: AdminCall['method'],
     path: string,
     body: unknown,
     timeoutMs: number,
@@ -363,8 +364,8 @@ export class AdminClient {
     if (error === 'starting') return new AdminUnclear(this.address, 'it is still starting')
     if (typeof error !== 'string') return new AdminUnanswered(this.address, whyNotNode(code))
     if (code === 400) return new AdminUnclear(this.address, error, true)
-    const cure = code === 404 ? '. If that node is older than this command, upgrade all nodes' : ''
-    return new AdminUnclear(this.address, `it answered ${code}, ${error}${cure}`)
+    if (code === 404) return new UnknownRequest(this.address, error)
+    return new AdminUnclear(this.address, `it answered ${code}, ${error}`)
   }
 }
 

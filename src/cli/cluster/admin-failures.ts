@@ -37,6 +37,14 @@ export class AdminUnclear extends Error {
   }
 }
 
+/** A node has no such endpoint, so it has done nothing. */
+export class UnknownRequest extends AdminUnclear {
+  constructor(address: string, error: string) {
+    const cure = 'If that node is older than this command, upgrade all nodes'
+    super(address, `it answered 404, ${error}. ${cure}`)
+  }
+}
+
 /** No node has answered: the connection has failed, or something else has spoken. */
 export class AdminUnanswered extends CommandFailed {
   /** Without the address of the node. */

@@ -118,19 +118,17 @@ export class ClusterChange {
 
   /**
    * As `ask`, for a request that makes a new secret each time. It tells people if an attempt whose
-   * answer is lost may have made another. `kind`: the command that lists and revokes them, or `password`.
+   * answer is lost may have made another. `kind`: the command that lists and revokes them.
    */
   async askForSecret<T>(
-    kind: 'app' | 'invite' | 'token' | 'password',
+    kind: 'app' | 'invite' | 'token',
     request: (admin: AdminClient) => Promise<T>,
   ): Promise<T> {
     const { inDoubt } = sentChanges
     const made = await this.ask(request)
     if (sentChanges.inDoubt === inDoubt) return made
     say(
-      kind === 'password'
-        ? 'An attempt got no answer. If it still arrives, it replaces this password: then run flotilla users reset-password.'
-        : `An answer was lost, so flotilla ${kind} list may show one more, whose secret nobody has. flotilla ${kind} revoke ID removes it.`,
+      `An answer was lost, so flotilla ${kind} list may show one more, whose secret nobody has. flotilla ${kind} revoke ID removes it.`,
     )
     return made
   }

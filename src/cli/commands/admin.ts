@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { CommandModule } from 'yargs'
-import type { MessagesPage, NewPassword } from '../../admin/people.ts'
+import type { MessagesPage } from '../../admin/people.ts'
 import { reportText } from '../../admin/report-text.ts'
 import type { AuditEntry } from '../../chat/audit.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
@@ -22,9 +22,7 @@ const createCommand: CommandModule<object, PeopleArguments & { login: string }> 
   handler: async ({ login, json, ...where }) => {
     const body = { login: login.toLowerCase() }
     const key = randomUUID()
-    const made = await askForPassword(where, (admin) =>
-      admin.people<NewPassword>('POST', ['administrators'], { body, key }),
-    )
+    const made = await askForPassword(where, ['administrators'], { body, key })
     showPassword(made, json)
   },
 }

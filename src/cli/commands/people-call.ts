@@ -1,11 +1,15 @@
 import type { AppRequest, NewApp } from '../../admin/apps.ts'
 import type { NewPassword } from '../../admin/people.ts'
+import { randomPassword } from '../../admin/random-password.ts'
 import type { AccountFacts } from '../../chat/admin-views.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
+import { UnknownRequest } from '../cluster/admin-failures.ts'
 import { ClusterChange } from '../cluster/change-cluster.ts'
 import { findCluster } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
+import { sentChanges } from '../cluster/sent-changes.ts'
+import { say } from '../output.ts'
 
 export type PeopleArguments = Whereabouts & { readonly json: boolean }
 
@@ -20,12 +24,34 @@ export function askPeople<T>(
   return new ClusterChange(findCluster(where), silent).ask(request)
 }
 
-/** For a request that makes a new password. Throws CommandFailed. */
-export function askForPassword(
+/**
+ * Gives an account a new password. All attempts carry the same, so one that arrives late sets it once more. Nodes up to 0.4.0 know
+ * no PUT. They get a POST and make the password themselves, so only with them may a late attempt set another. Throws CommandFailed.
+ */
+export async function askForPassword(
   where: Whereabouts,
-  request: (admin: AdminClient) => Promise<NewPassword>,
+  path: readonly string[],
+  request: { query?: Record<string, string>; body?: object; key?: string },
 ): Promise<NewPassword> {
-  return new ClusterChange(findCluster(where), silent).askForSecret('password', request)
+  const body = { ...request.body, password: randomPassword() }
+  const { inDoubt } = sentChanges
+  let metOlderNode = false
+  const made = await askPeople(where, async (admin) => {
+    await admin.ready() // only a node gets the password, and no other service at its address
+    try {
+      return await admin.people<NewPassword>('PUT', path, { ...request, body })
+    } catch (error) {
+      if (!(error instanceof UnknownRequest)) throw error
+      metOlderNode = true
+      return admin.people<NewPassword>('POST', path, request)
+    }
+  })
+  if (metOlderNode && sentChanges.inDoubt > inDoubt) {
+    say(
+      'An attempt got no answer, and a node is older than this command. If the attempt still arrives, it replaces this password: then run flotilla users reset-password.',
+    )
+  }
+  return made
 }
 
 /** Makes a key. Throws CommandFailed. */

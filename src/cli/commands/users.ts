@@ -175,9 +175,7 @@ const passwordCommand: CommandModule<object, PeopleArguments & { who: string; lo
   handler: async ({ who, login, json, ...where }) => {
     const user = await lastingName(where, who)
     const query = login === undefined ? {} : { login }
-    const made = await askForPassword(where, (admin) =>
-      admin.people<NewPassword>('POST', ['users', user, 'password'], { query }),
-    )
+    const made = await askForPassword(where, ['users', user, 'password'], { query })
     showPassword(made, json)
   },
 }
