@@ -174,9 +174,10 @@ async function bring(said: Bringing): Promise<void> {
   const { maxMembers, ...place } = await apiOf(said)
   const line = new ProgressLine()
   line.progress(`reading ${path}…`)
-  const progress = await openProgress(join(folder, 'done'))
+  await using opened = new AsyncDisposableStack()
+  const progress = opened.adopt(await openProgress(join(folder, 'done')), (it) => it.close())
   const earlier = await earlierPeople(progress, said['external-id'])
-  const archive = await readArchive(path, folder, earlier)
+  const archive = opened.adopt(await readArchive(path, folder, earlier), (it) => it.close())
   const interrupted = await progress.app()
   const app = await keyFor(said, progress)
   const calls = new ApiCalls({ ...place, key: app.key })
@@ -218,7 +219,6 @@ async function bring(said: Bringing): Promise<void> {
     throw error
   } finally {
     calls.close()
-    await Promise.all([archive.close(), progress.close()])
   }
 }
 
