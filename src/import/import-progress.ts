@@ -133,6 +133,15 @@ export class ImportProgress {
     return this.#write([put(`begun:${what}`, call)])
   }
 
+  /** Tells the keys of this folder from those of other imports. It is on disk before a key has it. */
+  async mark(): Promise<string> {
+    const known = (await this.#level.get('mark')) as string | undefined
+    if (known !== undefined) return known
+    const made = randomBytes(8).toString('hex')
+    await this.#write([put('mark', made)])
+    return made
+  }
+
   /** The key for the API. The cluster recognises repetitions only of calls with the same one. */
   async app(): Promise<ImportKey | undefined> {
     return (await this.#level.get('app')) as ImportKey | undefined

@@ -7,10 +7,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import type { NewApp } from '../../src/admin/apps.ts'
+import { askPeople } from '../../src/cli/commands/people-call.ts'
 import { failureOf } from '../../src/cli/failure.ts'
 import { program } from '../../src/cli/program.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import type { EmbeddedNode } from '../../src/node/start-node.ts'
+import { writeFolder } from '../import/old-exports.ts'
 
 // A proxy before a real node resets single connections, as a NAT or a firewall does. The node has carried the request out by then.
 
@@ -168,6 +171,42 @@ test('nodes --watch says that nobody answers, and goes on', async () => {
     })
   expect(await run('nodes --watch', admin)).toMatchObject({ says: 'the second report' })
   expect(err).toContain('no node answered')
+})
+
+/** The command that imports an empty export of this name. */
+function importing(name: string): string {
+  const archive = writeFolder(join(dir, name), { 'users.json': [], 'channels.json': [] })
+  return `import ${archive} --api ${node.api}`
+}
+
+test('an import takes its own second key for no other import, and ends it', async () => {
+  const before = await printed('app list')
+  await printed(importing('once'), await losing([/POST .*apps/]))
+  expect(await printed('app list')).toEqual(before)
+})
+
+test('so does its next run, if no answer came at all; but other imports wait', async () => {
+  const before = await printed('app list')
+  const admin = await losing(Array(4).fill(/POST .*apps/))
+  expect(await run(importing('first'), admin)).toMatchObject({ exit: 'unreachable' })
+  expect(await run(importing('second'))).toMatchObject({
+    exit: 'refused',
+    says: expect.stringContaining('another import'),
+  })
+  await printed(importing('first'))
+  expect(await printed('app list')).toEqual(before)
+})
+
+test('the key of an import by 0.4.0 counts as another import, and stays', async () => {
+  const { id } = await askPeople(
+    { admin: node.admin, 'secret-file': join(dir, 'n1', 'secret') },
+    (admin) =>
+      admin.people<NewApp>('POST', ['apps'], {
+        body: { note: 'flotilla import', scopes: ['read'], as: '', perSecond: 1 },
+      }),
+  )
+  expect(await run(importing('later'))).toMatchObject({ says: expect.stringContaining(id) })
+  await printed(`app revoke ${id}`)
 })
 
 test.for(['app', 'invite', 'token'])('%s new says when it may have made two', async (what) => {

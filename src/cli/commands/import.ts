@@ -183,7 +183,7 @@ async function bring(said: Bringing): Promise<void> {
   const calls = new ApiCalls({ ...place, key: app.key })
   try {
     if (said.progress === undefined && (await progress.people()).size === 0) {
-      await refuseBesideOther(said, app)
+      await refuseBesideOther(said, progress, app)
       await refuseRepetition({ archive, calls })
     }
     const importer = new Importer({
