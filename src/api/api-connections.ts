@@ -1,6 +1,7 @@
 import { createServer } from 'node:http'
 import type { IncomingMessage, OutgoingHttpHeaders, Server, ServerResponse } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
+import type { Socket } from 'node:net'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { CertificateSource, Metrics, Timers } from '../ports.ts'
 import { watchTransfer } from '../session/request-body.ts'
@@ -68,6 +69,7 @@ export class ApiConnections {
           )
     server.maxConnections = maxConnections
     server.timeout = stallMs
+    answerHalfClosed(server)
     return server
   }
 
@@ -82,6 +84,16 @@ export class ApiConnections {
       void Promise.all(answers).then(cancel).then(resolve)
     })
   }
+}
+
+/**
+ * A program may end its half of the connection behind its call, as `nc -N` does. Node would then end ours, and drop all that is
+ * not written yet. Now it does that behind the last answer. A program that has gone altogether shows when its answer is written.
+ */
+function answerHalfClosed(server: Server): void {
+  Object.assign(server, { httpAllowHalfOpen: true }) // Node has no option for it
+  // Not before the handshake is done: whoever ends within it would keep their place until its time is up.
+  server.prependListener('secureConnection', (socket: Socket) => (socket.allowHalfOpen = true))
 }
 
 /**

@@ -3,7 +3,8 @@ import type { IncomingMessage } from 'node:http'
 import { get } from 'node:https'
 import { connect } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { connect as connectTls } from 'node:tls'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { ApiServer } from '../../src/api/api-server.ts'
 import type { ApiFamily } from '../../src/api/api-server.ts'
 import type { Api } from '../../src/api/operation.ts'
@@ -137,6 +138,58 @@ test('by TLS, too, a program that takes nothing of its answer is cut', async () 
   const { response, isClosed } = await longAnswer(Buffer.alloc(30_000_000))
   await eventually(isClosed)
   await expect(response.toArray()).rejects.toThrow('aborted')
+})
+
+describe.for(['TCP', 'TLS'])('a program that ends its half of a connection by %s', (way) => {
+  const long = Buffer.alloc(30_000_000, 'x')
+
+  /** The answer begins when the node has seen that end. */
+  async function halfClosed(sent: string) {
+    const seen = { calls: 0, closes: 0 }
+    const family: ApiFamily = (app) => {
+      app.server.on('connection', (socket) => socket.once('close', () => seen.closes++))
+      app.all('/call', async ({ socket }) => {
+        if (!socket.readableEnded) await once(socket, 'end')
+        seen.calls++
+        return long
+      })
+    }
+    const certificate = way === 'TLS' ? { current: () => ours, onChange: () => {} } : undefined
+    const { server, port } = await apiWith(family, undefined, undefined, undefined, certificate)
+    onTestFinished(() => server.close())
+    const to = { port, host: '127.0.0.1', rejectUnauthorized: false }
+    const socket = way === 'TLS' ? connectTls(to) : connect(to)
+    return { socket: socket.end(sent), seen }
+  }
+
+  test.for([1, 2])('gets the whole answers to %i calls, and then the end', async (calls) => {
+    const { socket, seen } = await halfClosed(call.repeat(calls))
+    const got = Buffer.concat(await socket.toArray())
+    const headBytes = got.indexOf('\r\n\r\n') + 4
+    expect(got.length).toBe(calls * (headBytes + long.length))
+    await eventually(() => seen.closes === 1)
+  })
+
+  test.for([
+    ['nothing', ''],
+    ['half a head', 'GET /call HT'],
+    [
+      'half a body',
+      'POST /call HTTP/1.1\r\nhost: a\r\ncontent-type: application/json\r\ncontent-length: 9\r\n\r\n{',
+    ],
+  ])('keeps no connection after %s', async ([, sent]) => {
+    const { socket, seen } = await halfClosed(sent!)
+    await socket.toArray()
+    await eventually(() => seen.closes === 1)
+    expect(seen.calls).toBe(0)
+  })
+
+  test('keeps none if it has gone altogether', async () => {
+    const { socket, seen } = await halfClosed(call)
+    await once(socket, 'finish')
+    socket.destroy()
+    await eventually(() => seen.closes === 1)
+  })
 })
 
 test('a body may take as long as it likes, but not drip', async () => {
