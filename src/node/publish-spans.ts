@@ -11,6 +11,7 @@ import { allowEarlyAnswers } from '../tcp/early-answer.ts'
 import { withEachAttempt } from '../tcp/name-lookups.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { TopicMessage } from '../wire/topic-messages.ts'
+import { collectorAgent } from './collector-agent.ts'
 
 /** Publishes without an acknowledgement whose beginning is remembered. Above: the oldest is forgotten. */
 const maxOpen = 10_000
@@ -130,9 +131,11 @@ export async function openSpanSource(
   const random = new sdk.RandomIdGenerator()
   const provider = new sdk.TracerProvider({
     resource: resourceFromAttributes({ 'service.name': 'flotilla', 'service.instance.id': node }),
-    spanProcessors: collectors.map((url) =>
-      sending(sdk.BatchSpanProcessor, new OTLPTraceExporter({ url }), url, deps),
-    ),
+    spanProcessors: collectors.map((url) => {
+      const agent = collectorAgent(url)
+      const exporter = new OTLPTraceExporter({ url, httpAgentOptions: () => agent })
+      return sending(sdk.BatchSpanProcessor, exporter, url, deps)
+    }),
     idGenerator: {
       generateTraceId: () => next?.traceId ?? random.generateTraceId(),
       generateSpanId: () => next?.spanId ?? random.generateSpanId(),

@@ -1,9 +1,14 @@
 import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { IncomingMessage } from 'node:http'
+import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { makeOwnCertificates } from '../../src/cli/cluster/own-certificates.ts'
 import { openSpanSource, PublishSpans } from '../../src/node/publish-spans.ts'
 import { realClock } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
@@ -207,4 +212,54 @@ test('the log says once that a collector is too slow, though it takes all that i
   await source.close()
   expect(got).toHaveLength(512 + 2_048)
   expect(warnings).toEqual([{ collector: url, why: '2048 spans wait for it already' }])
+})
+
+function withVariables(variables: Record<string, string>): void {
+  onTestFinished(() => void vi.unstubAllEnvs())
+  for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value)
+}
+
+async function sendOneSpan(url: string): Promise<void> {
+  const source = await openSpanSource([url], 'n1', quiet)
+  source.tracer.startSpan('publish').end()
+  await source.close()
+}
+
+test('spans go to the collector, whatever proxy the environment names', async () => {
+  const [collector, proxy] = [await collecting(), await collecting()]
+  const { origin } = new URL(proxy.url)
+  withVariables({ HTTP_PROXY: origin, http_proxy: origin, NO_PROXY: '', no_proxy: '' })
+  await sendOneSpan(collector.url)
+  expect([collector.got.length, proxy.got.length]).toEqual([1, 0])
+})
+
+test.for(['OTLP', 'OTLP_TRACES'])('by TLS, too, with the certificates of %s', async (kind) => {
+  const folder = mkdtempSync(join(tmpdir(), 'flotilla-spans-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  await makeOwnCertificates(folder, Date.now())
+  const file = (name: string): string => join(folder, `tls/${name}.pem`)
+  const [ca, cert, key] = ['ca', 'node', 'node-key'].map((name) => readFileSync(file(name)))
+  let batches = 0
+  const collector = createTlsServer({ ca, cert, key, requestCert: true }, (request, response) => {
+    batches++
+    request.resume().once('end', () => response.end('{}'))
+  }).listen(0, '127.0.0.1')
+  onTestFinished(() => collector.close().closeAllConnections())
+  await once(collector, 'listening')
+  const { origin } = new URL((await collecting()).url)
+  withVariables({ HTTPS_PROXY: origin, https_proxy: origin, NO_PROXY: '', no_proxy: '' })
+  withVariables({
+    [`OTEL_EXPORTER_${kind}_CERTIFICATE`]: file('ca'),
+    [`OTEL_EXPORTER_${kind}_CLIENT_CERTIFICATE`]: file('node'),
+    [`OTEL_EXPORTER_${kind}_CLIENT_KEY`]: file('node-key'),
+  })
+  await sendOneSpan(`https://127.0.0.1:${(collector.address() as AddressInfo).port}/`)
+  expect(batches).toBe(1)
+})
+
+test('a certificate that cannot be read is named', async () => {
+  withVariables({ OTEL_EXPORTER_OTLP_CERTIFICATE: join(import.meta.dirname, 'missing.pem') })
+  await expect(openSpanSource(['https://127.0.0.1/'], 'n1', quiet)).rejects.toThrow(
+    'OTEL_EXPORTER_OTLP_CERTIFICATE',
+  )
 })
