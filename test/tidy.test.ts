@@ -130,6 +130,17 @@ test('no version of an installed package rests on `overrides`, which only count 
   expect(Object.keys(overrides).filter(isInstalled)).toEqual([])
 })
 
+test('`allowScripts` decides on each install script and on no other, so `npm ci` warns of none', () => {
+  const json = (file: string): unknown => JSON.parse(readFileSync(`${root}/${file}`, 'utf8'))
+  const { allowScripts = {} } = json('package.json') as { allowScripts?: object }
+  const { packages } = json('package-lock.json') as {
+    packages: Record<string, { hasInstallScript?: true }>
+  }
+  const scripted = Object.keys(packages).filter((path) => packages[path]?.hasInstallScript)
+  const names = scripted.map((path) => path.split('node_modules/').at(-1))
+  expect(new Set(Object.keys(allowScripts))).toEqual(new Set(names))
+})
+
 test("LevelDB's native code is a dependency, in the version whose JavaScript the build joins", () => {
   const joined = readFileSync(`${root}/node_modules/classic-level/package.json`, 'utf8')
   expect(dependencies['classic-level']).toBe((JSON.parse(joined) as { version: string }).version)
