@@ -19,6 +19,11 @@ const pureRooms = ['ids', 'raft', 'ring', 'chat', 'wire']
 /** What a pure room must not touch: time, chance, the machine, waiting. */
 const impure =
   /\b(Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|Promise|async|await|console)\b|Math\.random/
+/** Rooms that make objects for each publish and each entry. */
+const busyRooms = [...pureRooms, 'peer', 'group', 'partition', 'owner', 'edge']
+/** The statement `a.b = () => …`. A field of a class and a member of an object are none. */
+const assignedFunction =
+  /^\s*\S+(\.#?\w+|\])\s(\?\?|\|\|)?=\s+(async\s+)?(function\b|\([^()]*\)(:[^=\n]+)?\s=>)/m
 const maxFileLines = 400
 const maxFunctionLines = 70
 const bannedNames =
@@ -213,6 +218,14 @@ describe('habits', () => {
           }),
       )
     expect(wrong).toEqual([])
+  })
+
+  // V8 makes such a function in its old space. There it keeps all that it can reach, until all garbage is collected.
+  test('busy rooms assign no function literal to a property', () => {
+    const wrong = src
+      .filter(({ path }) => busyRooms.includes(roomOf(path)))
+      .filter(({ text }) => assignedFunction.test(bareCode(text)))
+    expect(wrong.map(({ path }) => path)).toEqual([])
   })
 
   test('nothing is left over', () => {

@@ -29,8 +29,6 @@ export function releaseOf<T extends Outcome | EntityResult>(sink: Sink<T>, resul
 
 /** The evaluations of one turn, or the notes of several, which become one entry. */
 export class OpenBatch {
-  /** Does nothing if it is closed already. */
-  readonly close: () => void
   /** The entries before it. */
   readonly before: ReleaseQueue
   /** Set by BatchTimer. */
@@ -48,10 +46,16 @@ export class OpenBatch {
   #expected = 0
   #counted = 0
   #bytes = 0
+  readonly #close: (batch: OpenBatch) => void
 
   constructor(before: ReleaseQueue, close: (batch: OpenBatch) => void) {
     this.before = before
-    this.close = () => close(this)
+    this.#close = close
+  }
+
+  /** Does nothing if it is closed already. */
+  close(): void {
+    this.#close(this)
   }
 
   /** The size of the entry, as far as it is known. */
