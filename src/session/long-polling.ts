@@ -200,7 +200,8 @@ export class LongPolling {
     if (response.destroyed) return giveBack()
     // The message has left the queue of its session, but it stays in memory if the client does not read the response.
     const { untaken } = this.#deps.queueBounds
-    let isCut = false // Node 26.0 (but not 26.15) calls such a response finished
+    const { socket } = response.req
+    let isCut = false
     const reader = {
       cut: (): void => {
         isCut = true
@@ -210,7 +211,8 @@ export class LongPolling {
     untaken.wait(reader, [answer])
     response.once('close', () => {
       untaken.taken(reader)
-      if (isCut || !response.writableFinished) giveBack()
+      // Node 26.0 (but not 26.15) calls a response finished that was cut, or whose connection has broken.
+      if (isCut || socket.errored !== null || !response.writableFinished) giveBack()
     })
     this.#answer(response, answer)
   }
