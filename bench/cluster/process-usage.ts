@@ -25,24 +25,40 @@ export function residentKb(pids: readonly number[]): number {
   return pages * kbPerPage
 }
 
+/**
+ * The part of that memory which is the processes' own, in kB. The rest are pages of files, mostly of Node itself: all processes
+ * of a machine share them, and the kernel takes them back when it likes. NaN: not known.
+ */
+export function privateKb(pids: readonly number[]): number {
+  let kb = 0
+  for (const pid of pids)
+    kb += Number(/^RssAnon:\s*(\d+)/m.exec(procText(pid, 'status') ?? '')?.[1])
+  return kb
+}
+
 /** What one of the processes takes on average: of a core during the next `seconds`, and of memory at their end. */
 export async function useOver(
   seconds: number,
   pids: readonly number[],
-): Promise<{ cpuPercent: number; residentMb: number }> {
+): Promise<{ cpuPercent: number; residentMb: number; privateMb: number }> {
   const before = cpuSeconds(pids)
   await pause(seconds * 1_000)
   return {
     cpuPercent: ((cpuSeconds(pids) - before) * 100) / seconds / pids.length,
     residentMb: residentKb(pids) / 1_024 / pids.length,
+    privateMb: privateKb(pids) / 1_024 / pids.length,
   }
 }
 
 /** The fields of /proc/PID/stat behind the name, which may contain blanks and brackets. */
 function statFields(pid: number): string[] | undefined {
+  const text = procText(pid, 'stat')
+  return text?.slice(text.lastIndexOf(')') + 2).split(' ')
+}
+
+function procText(pid: number, name: string): string | undefined {
   try {
-    const text = readFileSync(`/proc/${pid}/stat`, 'latin1')
-    return text.slice(text.lastIndexOf(')') + 2).split(' ')
+    return readFileSync(`/proc/${pid}/${name}`, 'latin1')
   } catch {
     return undefined // the process is gone, or the system has no such file
   }

@@ -26,6 +26,8 @@ export interface RestResult {
   readonly startMs: number | null
   readonly idleCpuPercent: number | null
   readonly residentMb: number | null
+  /** Of that, what the node shares with no other process. */
+  readonly privateMb: number | null
   /** From the start of all processes, after all were killed, until a publish was acknowledged. */
   readonly recoveredMs: number | null
   readonly clean: boolean
@@ -69,7 +71,7 @@ export async function benchRest(
       chats.close()
     }
     await pause(settleMs)
-    const { cpuPercent, residentMb } = await useOver(seconds, target.pids())
+    const { cpuPercent, residentMb, privateMb } = await useOver(seconds, target.pids())
     await Promise.all(cluster.nodes.map(({ process }) => process.kill()))
     const recoveredMs = await timed(async () => {
       startAll(cluster)
@@ -82,15 +84,16 @@ export async function benchRest(
       )
     })
     await Promise.all(cluster.nodes.map((node) => cluster.ready(node)))
-    rows.push({ startMs, cpuPercent, residentMb, recoveredMs })
+    rows.push({ startMs, cpuPercent, residentMb, privateMb, recoveredMs })
     tell(
-      `  run ${run + 1}: ready after ${startMs.toFixed(0)} ms, idle ${cpuPercent.toFixed(2)} % of a core and ${residentMb.toFixed(0)} MB a node, first ack ${recoveredMs.toFixed(0)} ms after all were killed`,
+      `  run ${run + 1}: ready after ${startMs.toFixed(0)} ms, idle ${cpuPercent.toFixed(2)} % of a core and ${residentMb.toFixed(0)} MB a node (${privateMb.toFixed(0)} private), first ack ${recoveredMs.toFixed(0)} ms after all were killed`,
     )
   }
   return {
     startMs: rounded(median(rows.map((row) => row.startMs)), 0),
     idleCpuPercent: rounded(median(rows.map((row) => row.cpuPercent)), 2),
     residentMb: rounded(median(rows.map((row) => row.residentMb)), 0),
+    privateMb: rounded(median(rows.map((row) => row.privateMb)), 0),
     recoveredMs: rounded(median(rows.map((row) => row.recoveredMs)), 0),
     clean: true,
   }
