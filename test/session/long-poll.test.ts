@@ -5,9 +5,11 @@ import { MemoryShare } from '../../src/limits.ts'
 import { LongPoll } from '../../src/session/long-poll.ts'
 import type { PollDone } from '../../src/session/long-poll.ts'
 import { pollKeepAliveMs } from '../../src/session/long-polling.ts'
+import type { PollRelay } from '../../src/session/long-polling.ts'
 import { UntakenFrames } from '../../src/session/untaken-frames.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
-import { stockKey, TestEdge } from './edge-fixture.ts'
+import { eventually, stockKey, TestEdge } from './edge-fixture.ts'
+import { RawClient } from './raw-client.ts'
 
 const bounds = { frames: 10, bytes: 1_000 }
 
@@ -96,4 +98,23 @@ test('the connection of a poll is kept for longer than others: a slow line bring
     method: 'POST',
   })
   expect(sockets.find((it) => it.localPort === edge.port)?.timeout).toBe(pollKeepAliveMs)
+})
+
+test('the answer to a poll is given back if its client resets the connection meanwhile', async () => {
+  /** More than the kernel takes for a client that does not read. */
+  const large = Buffer.alloc(20_000_000)
+  let givenBack = 0
+  const relay: PollRelay = {
+    self: 1,
+    ask: async (_node, { missed }) => (missed ? (givenBack++, null) : large),
+  }
+  await using edge = await TestEdge.open({}, [], undefined, relay)
+  const untaken = (): number => edge.counts.get('session_untaken_bytes') ?? 0
+  const gone = await RawClient.open(edge.port)
+  const path = `/v0/channels/lp?apikey=${stockKey}&sid=2-elsewhere`
+  gone.socket.pause().write(`GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`)
+  await eventually(() => untaken() > large.length)
+  gone.socket.resetAndDestroy()
+  await eventually(() => untaken() === 0)
+  expect(givenBack).toBe(1)
 })

@@ -333,24 +333,6 @@ test('the answer to a poll counts until its client has taken it, and who takes n
   expect(givenBack).toBe(1) // its session is at another node, and must not go on with a gap
 })
 
-test('the answer to a poll is given back if its client resets the connection meanwhile', async () => {
-  const large = Buffer.alloc(20_000_000)
-  let givenBack = 0
-  const relay: PollRelay = {
-    self: 1,
-    ask: async (_node, { missed }) => (missed ? (givenBack++, null) : large),
-  }
-  await using edge = await TestEdge.open({}, [], undefined, relay)
-  const untaken = (): number => edge.counts.get('session_untaken_bytes') ?? 0
-  const gone = await RawClient.open(edge.port)
-  const path = `/v0/channels/lp?apikey=${stockKey}&sid=2-elsewhere`
-  gone.socket.pause().write(`GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`)
-  await eventually(() => untaken() > large.length)
-  gone.socket.resetAndDestroy()
-  await eventually(() => untaken() === 0)
-  expect(givenBack).toBe(1)
-})
-
 test('the answer of a client that is cut is dropped, so nobody else is cut for it', async () => {
   const large = JSON.stringify({ data: { content: 'x'.repeat(10_000_000) } })
   await using edge = await TestEdge.open({ allQueuesBytes: 12_500_000 })
