@@ -3,6 +3,7 @@ import type { IncomingMessage, OutgoingHttpHeaders, Server, ServerResponse } fro
 import { createServer as createTlsServer } from 'node:https'
 import type { Socket } from 'node:net'
 import type { FastifyReply, FastifyRequest } from 'fastify'
+import { IdTable } from '../edge/id-table.ts'
 import type { CertificateSource, Metrics, Timers } from '../ports.ts'
 import { watchTransfer } from '../session/request-body.ts'
 import { inTurn } from '../session/requests-in-turn.ts'
@@ -33,7 +34,7 @@ export interface ApiConnectionsDeps {
 export class ApiConnections {
   readonly #deps: ApiConnectionsDeps
   /** At most one of each connection. */
-  readonly #underWay = new Set<ServerResponse>()
+  readonly #underWay = new IdTable<ServerResponse>()
 
   constructor(deps: ApiConnectionsDeps) {
     this.#deps = deps
@@ -47,8 +48,8 @@ export class ApiConnections {
     )
     const serve = inTurn(
       (request, response) => {
-        this.#underWay.add(response)
-        response.once('close', () => this.#underWay.delete(response))
+        const id = this.#underWay.add(response)
+        response.once('close', () => this.#underWay.delete(id))
         watchTransfer(request, response, timers, stallMs, () => request.socket.destroy(), linger)
         handler(request, response)
       },
@@ -75,7 +76,7 @@ export class ApiConnections {
 
   /** Resolves when the calls that are under way now have their answers, or after `withinMs`. */
   lastAnswers(withinMs: number): Promise<void> {
-    const answers = [...this.#underWay].map((response) => {
+    const answers = this.#underWay.values().map((response) => {
       if (!response.headersSent) response.setHeader('connection', 'close')
       return new Promise((resolve) => response.once('close', resolve))
     })

@@ -40,6 +40,11 @@ export class IdTable<T> {
     this.#size--
   }
 
+  /** In no particular order. */
+  values(): T[] {
+    return this.#values.filter((value) => value !== undefined)
+  }
+
   #place(id: number): number {
     return id & (this.#ids.length - 1)
   }

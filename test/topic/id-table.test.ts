@@ -23,6 +23,11 @@ test('it finds what a Map would, however long some stay, and gives no number twi
           table.delete(id)
           map.delete(id)
         }
+        const held = table.values()
+        expect([held.length, new Set([...held, ...map.values()]).size]).toEqual([
+          map.size,
+          map.size,
+        ])
       }
     }),
   )
