@@ -182,6 +182,7 @@ function importing(name: string): string {
 test('an import takes its own second key for no other import, and ends it', async () => {
   const before = await printed('app list')
   await printed(importing('once'), await losing([/POST .*apps/]))
+  expect(err).not.toContain('app revoke')
   expect(await printed('app list')).toEqual(before)
 })
 
@@ -191,7 +192,9 @@ test('so does its next run, if no answer came at all; but other imports wait', a
   expect(await run(importing('first'), admin)).toMatchObject({ exit: 'unreachable' })
   expect(await run(importing('second'))).toMatchObject({
     exit: 'refused',
-    says: expect.stringContaining('another import'),
+    says: expect.stringMatching(
+      /another import.*: flotilla app revoke \S+( && flotilla app revoke \S+){3}$/,
+    ),
   })
   await printed(importing('first'))
   expect(await printed('app list')).toEqual(before)

@@ -1,9 +1,9 @@
-import type { AppRequest, KnownApp } from '../../admin/apps.ts'
+import type { AppRequest, KnownApp, NewApp } from '../../admin/apps.ts'
 import type { ImportKey, ImportProgress } from '../../import/import-progress.ts'
 import { ImportRefused } from '../../import/import-refused.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { say } from '../output.ts'
-import { askPeople, newApp } from './people-call.ts'
+import { askPeople } from './people-call.ts'
 import { unlessEnded } from './revoke.ts'
 
 const scopes: AppRequest['scopes'] = ['send', 'read', 'users', 'groups']
@@ -30,7 +30,7 @@ export async function keyFor(where: Whereabouts, progress: ImportProgress): Prom
     )
   }
   const body = { note: await ownNote(progress), scopes, as: '', perSecond: 100_000 }
-  const made = await newApp(where, body)
+  const made = await askPeople(where, (admin) => admin.people<NewApp>('POST', ['apps'], { body }))
   await progress.knowApp(made)
   return made
 }
@@ -47,8 +47,11 @@ export async function refuseBesideOther(
     (it) => noteOfImports.test(it.note) && it.note !== note && it.id !== own.id,
   )
   if (other === undefined) return
+  const revoking = apps
+    .filter((it) => it.note === other.note && it.id !== own.id)
+    .map(({ id }) => `flotilla app revoke ${id}`)
   throw new ImportRefused(
-    `another import is under way or was interrupted, and both might bring the same people and messages. Let it finish, or go on from where it ended: say --progress with its folder (ARCHIVE.import). If this is another archive, say --progress with a new folder. If you give it up, whoever it has brought may get a second account: flotilla app revoke ${other.id}`,
+    `another import is under way or was interrupted, and both might bring the same people and messages. Let it finish, or go on from where it ended: say --progress with its folder (ARCHIVE.import). If this is another archive, say --progress with a new folder. If you give it up, whoever it has brought may get a second account: ${revoking.join(' && ')}`,
   )
 }
 
