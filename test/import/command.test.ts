@@ -13,9 +13,10 @@ import { mattermostLines, writeFolder } from './old-exports.ts'
 
 vi.mock('../../src/cli/commands/people-call.ts', () => ({
   jsonOption: {},
-  newApp: async () => ({ id: 'app', key: 'key' }),
   askPeople: async (_: unknown, ask: (admin: object) => unknown) =>
-    ask({ people: () => [{ id: 'app' }] }),
+    ask({
+      people: (method: string) => (method === 'POST' ? { id: 'app', key: 'key' } : [{ id: 'app' }]),
+    }),
 }))
 
 const folder = mkdtempSync(join(tmpdir(), 'import-command-'))
