@@ -45,6 +45,7 @@ await build({
     'reflect-metadata',
     '@grpc/grpc-js',
     '@grpc/proto-loader',
+    '@node-rs/crc32',
     'koffi',
     'msgpackr-extract',
     '@opentelemetry/exporter-trace-otlp-http',
@@ -71,7 +72,7 @@ await build({
 })
 
 /** What each publish runs through. */
-const busyModules = /^src\/(?:(?:ids|raft|chat|wire|tcp|store|peer|group|partition|owner|edge|session|node)\/|limits)/
+const busyModules = /^src\/(?:(?:checksum|ids|raft|chat|wire|tcp|store|peer|group|partition|owner|edge|session|node)\/|limits)/
 writeFileSync(bundle, hoistConstants(readFileSync(bundle, 'utf8'), busyModules))
 
 rmSync(`${bundle}.cache`, { force: true })

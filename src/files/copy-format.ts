@@ -1,4 +1,4 @@
-import { crc32 } from 'node:zlib'
+import { crc32 } from '../checksum/crc.ts'
 import { joinCrc32 } from '../wire/join-crc32.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises'
 import type { FileHandle } from 'node:fs/promises'
-import { crc32 } from 'node:zlib'
+import { crc32 } from '../checksum/crc.ts'
 import { isDiskFailure } from '../errors.ts'
 import {
   blockBytes,

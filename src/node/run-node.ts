@@ -2,6 +2,7 @@ import { dirname, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { openAdminHttp } from '../admin/admin-http.ts'
 import type { AdminHttp } from '../admin/admin-http.ts'
+import { loadNativeCrc } from '../checksum/crc.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { takeDataFormat } from '../config/data-format.ts'
 import { certificatesOf } from './certificate-watch.ts'
@@ -243,12 +244,18 @@ export class NodeRun {
     makeFolder(data)
     this.#space = await DiskSpace.open({
       ...this.#system,
-      volume: new NodeVolume(data),
+      volume: new NodeVolume(data, this.#log),
       reserveBytes: this.config.options['disk-reserve-bytes'],
       logger: this.#log,
       metrics: this.#metrics,
     })
     takeDataFormat(data)
+    await loadNativeCrc().catch((error: unknown) =>
+      this.#log.info(
+        { error: String(error) },
+        'checksums take some more time: the package @node-rs/crc32 does not run here',
+      ),
+    )
     const machine = readMachine()
     for (const warning of machineWarnings(data, machine)) this.#log.warn({}, warning)
     this.#heap = watchHeap(this.#metrics, machine.heapBytes, this.#log)

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { crc32 } from 'node:zlib'
+import { crc32 } from '../checksum/crc.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Cancel } from '../ports.ts'
 import { afterLookup } from '../tcp/name-lookups.ts'

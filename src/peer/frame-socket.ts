@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
-import { crc32 } from 'node:zlib'
+import { crc32 } from '../checksum/crc.ts'
 import { readChunks } from '../tcp/read-chunks.ts'
 import { writeBytes } from '../tcp/write-bytes.ts'
 import { FrameReader } from '../wire/frame-reader.ts'

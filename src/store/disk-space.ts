@@ -9,9 +9,7 @@ const lookEveryMs = 250
 const plentyBytes = 8 * 1024 ** 3
 /** The reserve is first added to so long after the start, ms: a start should not wait for the disk. */
 const settleMs = 10_000
-/** So much is added to the reserve at a time, bytes: others need the disk, too. */
-const stepBytes = 1024 * 1024
-/** A fast disk takes several steps in this time, ms, before the others have it again. */
+/** A reserve that grows in steps takes several of them in this time on a fast disk, ms, before the others have it again. */
 const stepsMs = 5
 /**
  * The disk counts as full for so long after a write has found no space, ms. Not long, because nodes
@@ -211,7 +209,7 @@ export class DiskSpace implements FreeSpace {
     const isTime = clock.monotonic() > this.#settledAt && !this.#isClosed
     const until = clock.monotonic() + stepsMs
     while (!isFull && this.#missing > 0 && isTime) {
-      isFull = !(await this.#reserve(Math.min(this.#reserved + stepBytes, reserveBytes)))
+      isFull = !(await this.#reserve(reserveBytes))
       if (clock.monotonic() >= until) break
     }
     this.#tell(isFull)

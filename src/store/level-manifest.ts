@@ -1,6 +1,6 @@
 import { readdir, readFile, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
-import crc32c from 'crc-32/crc32c.js'
+import { crc32c } from '../checksum/crc.ts'
 import { Varints } from './varints.ts'
 
 /*
@@ -94,7 +94,7 @@ export function walName(wal: number): string {
 }
 
 export function levelChecksum(bytes: Uint8Array): number {
-  const crc = crc32c.buf(bytes)
+  const crc = crc32c(bytes)
   return (((crc >>> 15) | (crc << 17)) + maskDelta) >>> 0
 }
 

@@ -112,7 +112,8 @@ export async function withBlocks(
     const singles = await splitting(partly.slice(at, at + maxSplitBlocks), getMany)
     if (singles.length > 0) await split(singles)
   }
-  const isUnchanged = (block: Buffer): boolean => !changed.has(block.toString('latin1'))
+  const isUnchanged = (block: Buffer): boolean =>
+    changed.size === 0 || !changed.has(block.toString('latin1'))
   for (const write of writes) {
     if ('values' in write) addMessages(ops, write, isUnchanged)
     else ops.push(write)

@@ -1,4 +1,4 @@
-import { crc32 } from 'node:zlib'
+import { crc32 } from '../checksum/crc.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { ConfState, Entry, EntryKind, HardState } from '../raft/entry.ts'
 import type { Marker } from './group-log.ts'

@@ -3,7 +3,10 @@ import { constants } from 'node:fs'
 import { open, rm, stat, statfs, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import type { Logger } from '../ports.ts'
 import { alignedBytes, directBlockBytes } from './direct-file.ts'
+import { loadFallocate } from './fallocate.ts'
+import type { Fallocate } from './fallocate.ts'
 
 export interface Free {
   /** That this process may still write. */
@@ -17,11 +20,17 @@ export interface Volume {
   free(): Promise<Free>
   /** Size of the reserve, bytes. */
   reserved(): Promise<number>
-  /** Makes the reserve so large. Its space is taken, so that no other program can have it. */
+  /**
+   * Brings the reserve to this size, or closer to it: where its bytes must be written, it grows by one piece.
+   * Its space is taken, so that no other program can have it.
+   */
   reserve(bytes: number): Promise<void>
 }
 
+/** So much is written at a time, bytes: others need the disk, too. */
 const pieceBytes = 1024 * 1024
+/** The unit of `blocks` in stat(2). */
+const statBlockBytes = 512
 /** In another thread, so that nobody waits for them. */
 const random = promisify(randomFill)
 
@@ -33,9 +42,14 @@ export class NodeVolume implements Volume {
   #piece: WeakRef<Buffer> | undefined
   /** Nobody reads the reserve, so it is written past the cache of the kernel, where that can be done. */
   #mayBeDirect = process.platform === 'linux'
+  readonly #logger: Logger
+  /** Null: it has failed once, so the reserve is written. */
+  #loadFallocate: (() => Promise<Fallocate>) | null
 
-  constructor(dir: string) {
+  constructor(dir: string, logger: Logger, load = loadFallocate) {
     this.#dir = dir
+    this.#logger = logger
+    this.#loadFallocate = load
     this.#path = join(dir, 'reserve')
   }
 
@@ -57,33 +71,55 @@ export class NodeVolume implements Volume {
     if (bytes === 0) return rm(this.#path, { force: true })
     const size = await this.reserved()
     if (size >= bytes) return truncate(this.#path, bytes)
+    // One piece is always written: a disk may have space, and still refuse writes.
+    const written = Math.min(size + pieceBytes, bytes)
+    await this.#write(size, written)
+    if (written < bytes) await this.#allocate(written, bytes)
+  }
+
+  /** Takes the space without writing it, if the file system can. Otherwise the reserve stays as it is. */
+  async #allocate(size: number, bytes: number): Promise<void> {
+    const load = this.#loadFallocate
+    if (load === null) return
+    const fallocate = await load().catch((error: unknown) => this.#mustWrite(String(error)))
+    if (fallocate === undefined) return
+    await using file = await open(this.#path, 'r+')
+    const isDone = await fallocate(file.fd, size, bytes - size)
+    // Some file systems say yes, and take no space.
+    if (isDone && (await file.stat()).blocks * statBlockBytes >= bytes) return
+    await file.truncate(size)
+    this.#mustWrite('the file system has not taken the space')
+  }
+
+  #mustWrite(error: string): undefined {
+    this.#loadFallocate = null
+    this.#logger.info(
+      { error },
+      'the disk reserve is written little by little: fallocate has failed',
+    )
+  }
+
+  async #write(size: number, bytes: number): Promise<void> {
     if (this.#mayBeDirect && size % directBlockBytes === 0 && bytes % directBlockBytes === 0) {
       try {
-        return await this.#grow(bytes, constants.O_DIRECT)
+        return await this.#append(bytes - size, constants.O_DIRECT)
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error
         this.#mayBeDirect = false // this file system takes no such files, or no such blocks
       }
     }
-    await this.#grow(bytes, 0)
+    await this.#append(bytes - size, 0)
   }
 
-  async #grow(bytes: number, flags: number): Promise<void> {
+  async #append(bytes: number, flags: number): Promise<void> {
     const { O_WRONLY, O_CREAT, O_APPEND } = constants
-    const file = await open(this.#path, O_WRONLY | O_CREAT | O_APPEND | flags)
-    try {
-      const { size } = await file.stat()
-      // Random bytes, because some file systems store zeroes without taking space.
-      const piece = this.#piece?.deref() ?? alignedBytes(pieceBytes)
-      this.#piece = new WeakRef(piece)
-      await random(piece)
-      for (let at = size; at < bytes; at += piece.length) {
-        await file.appendFile(piece.subarray(0, bytes - at))
-        // Otherwise the kernel gathers hundreds of MiB, and the log waits while it writes them in one go.
-        await file.datasync()
-      }
-    } finally {
-      await file.close()
-    }
+    await using file = await open(this.#path, O_WRONLY | O_CREAT | O_APPEND | flags)
+    // Random bytes, because some file systems store zeroes without taking space.
+    const piece = this.#piece?.deref() ?? alignedBytes(pieceBytes)
+    this.#piece = new WeakRef(piece)
+    await random(piece)
+    await file.appendFile(piece.subarray(0, bytes))
+    // Otherwise the kernel gathers hundreds of MiB, and the log waits while it writes them in one go.
+    await file.datasync()
   }
 }

@@ -71,7 +71,7 @@ describe.skipIf(obstacle !== null)(`full disks${obstacle === null ? '' : ` (${ob
       ms,
     )
 
-  /** It is taken little by little, some time after the start. */
+  /** It is taken some time after the start. */
   async function hasReserve(i: number): Promise<void> {
     const path = join(cluster.nodes[i]!.data, 'reserve')
     const isWhole = (): boolean => existsSync(path) && statSync(path).size === reserveBytes
@@ -212,7 +212,11 @@ describe.skipIf(obstacle !== null)(`full disks${obstacle === null ? '' : ` (${ob
       throw error
     })
     const deps = { clock, timers, logger: silentLogger, metrics: noMetrics }
-    const space = await DiskSpace.open({ ...deps, volume: new NodeVolume(dir), reserveBytes })
+    const space = await DiskSpace.open({
+      ...deps,
+      volume: new NodeVolume(dir, silentLogger),
+      reserveBytes,
+    })
     const onFatal = (error: Error): void => {
       throw error
     }

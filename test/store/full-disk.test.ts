@@ -1,4 +1,4 @@
-import { mkdtemp, rm, stat } from 'node:fs/promises'
+import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -10,7 +10,6 @@ import { LevelStore } from '../../src/store/level-store.ts'
 import { PlainLevel } from '../../src/store/plain-level.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { ViewLost } from '../../src/store/store.ts'
-import { NodeVolume } from '../../src/store/volume.ts'
 import type { Free, Volume } from '../../src/store/volume.ts'
 import { run, state, store } from '../conformance/log.ts'
 import { Seen } from '../peer/surroundings.ts'
@@ -180,21 +179,6 @@ describe('the space of a disk', () => {
     expect(space.isFull).toBe(true)
     await pass(1_500)
     expect(space.isFull).toBe(false)
-  })
-
-  test('the reserve takes space on a real disk, and gives it back', async () => {
-    const dir = await mkdtemp(join(tmpdir(), 'flotilla-reserve-'))
-    const volume = new NodeVolume(dir)
-    expect(await volume.reserved()).toBe(0)
-    for (const bytes of [3 * mib, 2 * mib, 2.5 * mib, 2.5 * mib + 1, 3 * mib]) {
-      await volume.reserve(bytes)
-      expect(await volume.reserved()).toBe(bytes)
-      expect((await stat(join(dir, 'reserve'))).blocks * 512).toBeGreaterThanOrEqual(bytes)
-    }
-    await volume.reserve(0)
-    expect(await volume.reserved()).toBe(0)
-    expect((await volume.free()).bytes).toBeGreaterThan(0)
-    await rm(dir, { recursive: true })
   })
 })
 

@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { noMetrics } from '../../src/ports.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { NodeVolume } from '../../src/store/volume.ts'
 import { run, state, store } from '../conformance/log.ts'
@@ -47,7 +47,7 @@ onLinux('the log tries O_DIRECT once, and then keeps its entries without', async
 })
 
 onLinux('so does the reserve', async () => {
-  const volume = new NodeVolume(dir)
+  const volume = new NodeVolume(dir, silentLogger)
   for (const bytes of [8_192, 16_384]) await volume.reserve(bytes)
   expect([await volume.reserved(), refused]).toEqual([16_384, 1])
 })

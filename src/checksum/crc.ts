@@ -1,0 +1,29 @@
+import { crc32 as zlibCrc32 } from 'node:zlib'
+import type * as NativeCrc from '@node-rs/crc32'
+import scriptCrc32c from 'crc-32/crc32c.js'
+
+/** For fewer bytes the call of the package takes longer than its sum saves. */
+export const minNativeBytes = 1_024
+
+/** Null until it is loaded. The sums are the same with it and without. */
+let native: typeof NativeCrc | null = null
+
+/**
+ * From now on long sums use the processor's own instructions, which Node's zlib leaves out.
+ * Rejects if the optional package `@node-rs/crc32` is missing, or has no native part for this machine.
+ */
+export async function loadNativeCrc(): Promise<void> {
+  native = await import('@node-rs/crc32')
+}
+
+/** CRC-32 as zlib and zip have it, unsigned. `before`: that of the bytes in front of these. */
+export function crc32(bytes: Uint8Array, before = 0): number {
+  if (native === null || bytes.length < minNativeBytes) return zlibCrc32(bytes, before)
+  return native.crc32(bytes, before)
+}
+
+/** CRC-32C (Castagnoli, RFC 3720) as LevelDB has it, unsigned. */
+export function crc32c(bytes: Uint8Array): number {
+  if (native === null || bytes.length < minNativeBytes) return scriptCrc32c.buf(bytes) >>> 0
+  return native.crc32c(bytes)
+}
