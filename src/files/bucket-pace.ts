@@ -1,5 +1,5 @@
 /** An answer that brings less than this in `answerMs` drips, bytes. It counts as silent. */
-const stepBytes = 16 * 1024
+export const stepBytes = 16 * 1024
 /** S3 sends blanks for minutes while it puts parts together. So a POST may drip for so many times `answerMs`. */
 const postSteps = 30
 /** Largest answer that is no object, such as a page of a list or an error, bytes. Above: the request has failed. */

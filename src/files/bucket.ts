@@ -1,4 +1,3 @@
-import { Readable } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import { S3NetworkError, S3ServiceError } from 's3mini'
 import type { S3mini } from 's3mini'
@@ -6,6 +5,8 @@ import { readSettingsFile } from '../config/settings-file.ts'
 import { tlsCureFor } from '../config/tls-cure.ts'
 import { shownUrl, withoutPassword } from '../config/url-password.ts'
 import { SharedLine, Silent, tooLong } from './bucket-pace.ts'
+import { otherRange, replaced, resumedObject } from './resumed-object.ts'
+import type { ObjectRange } from './resumed-object.ts'
 import { clientOf, rootsOf } from './s3-client.ts'
 import type { Root } from './s3-client.ts'
 
@@ -113,29 +114,30 @@ export class Bucket {
 
   /** Yields bytes [from, to) of an object. */
   async *read(key: string, from: number, to: number): AsyncGenerator<Uint8Array> {
-    const get = () => this.#client.getObjectRaw(key, false, from, to)
-    yield* this.#bodyOf(await this.#tried(get, key))
+    const range = { from, to }
+    yield* this.#bodyOf(await this.#tried(() => this.#get(key, range), key), key, range)
   }
 
   /** Null: there is no such object. */
   readWhole(key: string, maxBytes = maxWholeBytes): Promise<Buffer | null> {
-    return this.#ifThere(() => this.#client.getObjectRaw(key), maxBytes)
+    return this.#ifThere(key, { from: 0 }, maxBytes)
   }
 
   /** Bytes [from, to) of an object, as far as it has them. Null: there is no such object, or it ends before them. */
   readPart(key: string, from: number, to: number): Promise<Buffer | null> {
-    return this.#ifThere(() => this.#client.getObjectRaw(key, false, from, to), maxWholeBytes)
+    return this.#ifThere(key, { from, to }, maxWholeBytes)
   }
 
-  /** If the connection breaks in the middle of the object, it is asked for once more. */
+  /** Nobody has seen its bytes yet. So an object that breaks off and cannot be resumed is read once more from the beginning. */
   async #ifThere(
-    get: () => Promise<Response>,
+    key: string,
+    range: ObjectRange,
     maxBytes: number,
     isFirst = true,
   ): Promise<Buffer | null> {
     const answer = await this.#tried(async () => {
       try {
-        return await get()
+        return await this.#get(key, range)
       } catch (error) {
         if (['NoSuchKey', 'InvalidRange'].includes(codeOf(error))) return null
         throw error
@@ -145,30 +147,32 @@ export class Bucket {
     const chunks: Uint8Array[] = []
     let bytes = 0
     try {
-      for await (const chunk of this.#bodyOf(answer)) {
+      for await (const chunk of this.#bodyOf(answer, key, range)) {
         if ((bytes += chunk.length) > maxBytes) break
         chunks.push(chunk)
       }
     } catch (error) {
       if (!isFirst) throw error
-      return this.#ifThere(get, maxBytes, false)
+      return this.#ifThere(key, range, maxBytes, false)
     }
     if (bytes > maxBytes) throw this.#failed(tooLong)
     return Buffer.concat(chunks)
   }
 
-  async *#bodyOf(answer: Response): AsyncGenerator<Uint8Array> {
-    if (answer.body === null) return
-    const body = Readable.fromWeb(answer.body)
-    const chunks = body[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>
+  #get(key: string, { from, to }: ObjectRange): Promise<Response> {
+    return this.#client.getObjectRaw(key, from === 0 && to === undefined, from, to)
+  }
+
+  async *#bodyOf(answer: Response, key: string, range: ObjectRange): AsyncGenerator<Uint8Array> {
+    const chunks = resumedObject(answer, range, (from) => this.#get(key, { ...range, from }))
     try {
       while (true) {
-        const next = await this.#tried(() => chunks.next())
+        const next = await this.#tried(() => chunks.next(), key)
         if (next.done) return
         yield next.value
       }
     } finally {
-      body.destroy()
+      await chunks.return()
     }
   }
 
@@ -294,6 +298,8 @@ const cures: readonly (readonly [RegExp, string])[] = [
     new RegExp(`^(${pageRepeats}|${noNextPage})$`),
     'The S3 server must know ListObjectsV2, and a proxy or cache before it must pass on the whole query',
   ],
+  [new RegExp(`^${replaced}$`), 'Try again'],
+  [new RegExp(`^${otherRange}$`), 'A proxy before the S3 server must pass on the header Range'],
   [/^RequestTimeTooSkewed$/, 'Correct the clock of this machine'],
   [
     /^(E[A-Z_]+|UND_ERR_.*|silent)$/,
