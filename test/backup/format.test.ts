@@ -203,6 +203,36 @@ describe('a backup that was taken for dead', () => {
   })
 })
 
+describe('a mark that arrives once more when its backup has ended', () => {
+  const at = (ms: number) => ({ now: () => ms })
+  const opened = () => new Repository(openStorage(place), new Seal(null))
+  /** Makes a backup, and returns what lets its mark arrive again. */
+  async function lateMark(): Promise<() => Promise<void>> {
+    const first = opened()
+    const mark = await first.alone(at(1_000), async () => {
+      await first.save(manifestOf('1', [(await first.put(content)).name]))
+      return first.storage.read('running')
+    })
+    return () => first.storage.write('running', mark!)
+  }
+
+  test('keeps others away until five minutes after it was sent', async () => {
+    const arrive = await lateMark()
+    await arrive()
+    await expect(opened().alone(at(300_000), async () => 1)).rejects.toThrow('remove the file')
+    expect(await opened().alone(at(302_000), async () => 1)).toBe(1)
+  })
+
+  test('stops the next backup before that removes anything', async () => {
+    const arrive = await lateMark()
+    const next = opened()
+    const pruned = next.alone(at(2_000), () => arrive().then(() => next.prune(0)))
+    await expect(pruned).rejects.toThrow('taken for dead')
+    expect(await next.storage.list('backups')).toHaveLength(1)
+    expect(await next.storage.list('chunks')).toHaveLength(1)
+  })
+})
+
 const typed = 'k'.repeat(44)
 
 test.for([
