@@ -86,6 +86,15 @@ test('a part is not tried again at a node that is silent on a new connection, to
   expect(await ended).toContain('did not answer in 40000 ms')
 })
 
+test('but it is if that connection is only cut', async () => {
+  const { ended, server } = await onLine('GET')
+  vi.advanceTimersByTime(40_000)
+  const [asked] = (await once(server, 'request')) as [IncomingMessage]
+  server.on('request', (_, response: ServerResponse) => response.end('{}'))
+  asked.socket.resetAndDestroy()
+  expect(await ended).toBe('done')
+})
+
 test('a part of a restore may have a quarter of a line of 30 kB/s', async () => {
   const { ended, response, server } = await onLine('POST', new Uint8Array(4 * 1024 * 1024))
   server.on('request', (_asked, alive: ServerResponse) => alive.end())

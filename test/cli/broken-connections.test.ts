@@ -113,7 +113,7 @@ test('a backup goes on', async () => {
 })
 
 test('but not for ever', async () => {
-  const admin = await losing(Array(4).fill(/partitions\/1$/))
+  const admin = await losing(Array(12).fill(/partitions\/1$/))
   expect(await run(`backup create ${join(dir, 'third')}`, admin)).toMatchObject({
     exit: 'unreachable',
     says: expect.stringContaining('Run the command again'),
@@ -123,6 +123,7 @@ test('but not for ever', async () => {
 test.for([
   ['rows', [/restores\/[^/]+$/, /partitions\/1/, /partitions\/2/, /finish/]],
   ['files', [/at=0$/, /at=0$/, /at=0$/, /at=[1-9]\d*$/, /hash=/]],
+  ['ends', [/hash=/, /hash=/, /hash=/, /hash=/, /hash=/]],
 ] as const)('a restore goes on with %s', async ([data, losses]) => {
   const fresh = await startNode({ data: join(dir, data), options })
   onTestFinished(() => fresh.close())
@@ -148,6 +149,13 @@ test('so does a user, who is in their group again', async () => {
   expect(await run(restore)).toMatchObject({ exit: 'refused' })
 })
 
+test.for([/status/, /GET .*users/])('also if %s is cut five times in a row', async (request) => {
+  await printed('users delete bert --yes')
+  const admin = await losing(Array(5).fill(request))
+  await printed('backup restore PLACE --user bert', admin)
+  expect(await printed('users show bert')).toMatchObject({ state: 'ok' })
+})
+
 test('users export goes on, also if its first connection breaks', async () => {
   const file = join(dir, 'anna.gz')
   const admin = await losing([/users\/anna/, /topics\/.*messages/])
@@ -162,7 +170,7 @@ test('users erase goes on', async () => {
 })
 
 test('nodes --watch says that nobody answers, and goes on', async () => {
-  const admin = await losing([/nodes/, /nodes/], node, 1)
+  const admin = await losing(Array(12).fill(/nodes/), node, 1)
   // Nothing else ends it in this process.
   vi.spyOn(process.stdout, 'write')
     .mockImplementationOnce(() => true)

@@ -31,6 +31,8 @@ import {
   AdminUnclear,
   despiteBreaks,
   isBreak,
+  isCut,
+  maxCutTries,
   UnknownRequest,
   withGrowingTime,
 } from './admin-failures.ts'
@@ -51,7 +53,7 @@ const changedSecret =
 const newSecretMs = 3_000
 const lookEveryMs = 100
 
-/** A request for facts is sent so often if its connection breaks. Above: the node counts as not answering. */
+/** A request for facts is sent so often if it is late, or is cut where no node has answered yet. Above: the node counts as not answering. */
 const factTries = 2
 /** So long a node that has let a request wait in vain has to show that it lives, ms. */
 const lifeSignMs = 10_000
@@ -174,7 +176,9 @@ export class AdminClient {
   /** False: it is silent on a new connection, too. */
   async lives(): Promise<boolean> {
     const call = { method: 'GET', path: '/healthz', timeoutMs: lifeSignMs } as const
-    const [reply] = await Promise.allSettled([this.#send(call, false)])
+    const [reply] = await Promise.allSettled([
+      despiteBreaks(() => this.#send(call, false), isCut, maxCutTries),
+    ])
     return reply.status === 'fulfilled'
   }
 
@@ -268,10 +272,12 @@ export class AdminClient {
 
   async #get(path: string, expected: readonly number[]): Promise<unknown> {
     // A node that has never answered has its time only once: commands that ask all nodes would be slow whenever one is down.
-    const isRepeated = (error: unknown): boolean =>
-      isBreak(error) && (this.#isNode || error.silence === 'cut')
+    const isRepeated = (error: unknown, failed: number): boolean =>
+      isCut(error)
+        ? this.#isNode || failed < factTries
+        : this.#isNode && failed < factTries && isBreak(error)
     const ask = () => this.#call('GET', path, undefined, this.#timeoutMs)
-    return (await this.#accepted(await despiteBreaks(ask, isRepeated, factTries), expected)).body
+    return (await this.#accepted(await despiteBreaks(ask, isRepeated, maxCutTries), expected)).body
   }
 
   async #change(

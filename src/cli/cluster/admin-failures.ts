@@ -62,7 +62,12 @@ export class AdminUnanswered extends CommandFailed {
 }
 
 /** A request whose connections break is sent so often. Above: it fails with the last reason. */
-const maxTries = 4
+export const maxTries = 4
+/**
+ * So often if they are cut, and a node has answered there before. A cut costs little time, and a command may need thousands of
+ * requests: where 3 of 10 are cut, 4 tries lose one request in 120, and these one in two million.
+ */
+export const maxCutTries = 12
 /** Between two tries, ms. */
 const breakPauseMs = 200
 
@@ -71,17 +76,25 @@ export function isBreak(error: unknown): error is AdminUnanswered {
   return error instanceof AdminUnanswered && ['cut', 'late'].includes(error.silence)
 }
 
-/** Repeats an attempt whose connection has broken, which must do no harm. It hears how many came `before` it. */
+/** Such a break that is not silence. */
+export function isCut(error: unknown): boolean {
+  return error instanceof AdminUnanswered && error.silence === 'cut'
+}
+
+/**
+ * Repeats an attempt whose connection has broken, which must do no harm. It hears how many came `before` it, and `isRepeated` how
+ * many have `failed`.
+ */
 export async function despiteBreaks<T>(
   attempt: (before: number) => Promise<T>,
-  isRepeated: (error: unknown) => boolean | Promise<boolean> = isBreak,
+  isRepeated: (error: unknown, failed: number) => boolean | Promise<boolean> = isBreak,
   tries = maxTries,
 ): Promise<T> {
   for (let before = 0; ; before++) {
     try {
       return await attempt(before)
     } catch (error) {
-      if (before + 1 >= tries || !(await isRepeated(error))) throw error
+      if (before + 1 >= tries || !(await isRepeated(error, before + 1))) throw error
     }
     await pause(breakPauseMs)
   }

@@ -17,7 +17,7 @@ import type { FileId } from '../../ids/file-id.ts'
 import type { GroupId } from '../../ids/group-id.ts'
 import type { AdminClient } from './admin-client.ts'
 import { AdminRefused, AdminUnanswered, AdminUnclear, refusesToken } from './admin-client.ts'
-import { despiteBreaks, isBreak } from './admin-failures.ts'
+import { despiteBreaks, isBreak, isCut, maxCutTries, maxTries } from './admin-failures.ts'
 
 /** A part is there within ms, or after an election. ms */
 const partTimeoutMs = 40_000
@@ -64,9 +64,10 @@ export function partsOf(admin: AdminClient) {
     }
   }
   /** The connections that `close` has cut are not made again, and a frozen node does not get its time four times. */
-  const mayHelp = async (error: unknown): Promise<boolean> =>
-    !isClosed && isBreak(error) && (error.silence === 'cut' || (await admin.lives()))
-  const repeating = <T>(attempt: (before: number) => Promise<T>) => despiteBreaks(attempt, mayHelp)
+  const mayHelp = async (error: unknown, failed: number): Promise<boolean> =>
+    !isClosed && (isCut(error) || (isBreak(error) && failed < maxTries && (await admin.lives())))
+  const repeating = <T>(attempt: (before: number) => Promise<T>) =>
+    despiteBreaks(attempt, mayHelp, maxCutTries)
   return {
     callOnce,
     repeating,
@@ -288,7 +289,7 @@ export function sendFile(
     await post(`at=${at}&${end}`, new Uint8Array(0), timeoutMs)
   }
   // The node may still work on the request of a broken connection, and that can spoil a later try, too.
-  return despiteBreaks(send, (error) => hasBroken && isFileRefusal(error))
+  return despiteBreaks(send, (error) => hasBroken && isFileRefusal(error), maxCutTries)
 }
 
 function isFileRefusal(error: unknown): boolean {
