@@ -3,7 +3,7 @@ import { appScopes } from '../chat/app-keys.ts'
 import { writeKeptNumbers } from '../wire/exact-numbers.ts'
 import type { AdminAnswer } from './administration.ts'
 import { sendRefusal } from './admin-changes.ts'
-import { adminRefusals } from './admin-refusals.ts'
+import { adminRefusals, refusalOf } from './admin-refusals.ts'
 import type { AppRequest } from './apps.ts'
 import type { Orderer, People } from './people.ts'
 import { passwordSchema } from './random-password.ts'
@@ -40,6 +40,9 @@ type Route = readonly [
 
 /** Characters in the note of a key or invitation. Above: 400. */
 export const maxNoteLength = 200
+
+const takesNoPassword =
+  'this POST draws the password itself, and takes no body. To send a password: PUT /v1/users/WHO/password'
 
 const count = { type: 'integer', minimum: 0, maximum: Number.MAX_SAFE_INTEGER }
 const text = (maxLength: number): object => ({ type: 'string', maxLength })
@@ -118,7 +121,10 @@ const routes: readonly Route[] = [
   [
     'POST',
     '/v1/users/:who/password',
-    (to, { params, query, by }) => to.resetPassword(who(params), by, query['login']),
+    async (to, { params, query, body, by }) =>
+      Object.keys(body ?? {}).length > 0
+        ? refusalOf('bad-request', takesNoPassword)
+        : to.resetPassword(who(params), by, query['login']),
   ],
   [
     'PUT',

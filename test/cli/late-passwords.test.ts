@@ -138,6 +138,24 @@ test('a service that is no node gets no password', async () => {
   expect(bodies.join('')).not.toContain('password')
 })
 
+test.for([
+  ['application/json', '{"password":"abcdefghjkmnpqrs"}', 400],
+  ['application/json', '{"login":"annie"}', 400],
+  ['text/plain', 'abcdefghjkmnpqrs', 400],
+  ['application/json', '{}', 200],
+  ['application/json', 'null', 200],
+  ['text/plain', '', 200],
+] as const)('a POST for a password with %s %j gets %i', async ([type, body, status]) => {
+  const answer = await fetch(`http://${node.address}/v1/users/anna/password`, {
+    method: 'POST',
+    headers: { authorization: 'Bearer t', 'content-type': type },
+    body,
+  })
+  const { password = 'first', says = '' } = (await answer.json()) as Record<string, string>
+  expect([answer.status, storedFor('anna')]).toEqual([status, password])
+  expect(says.includes('PUT /v1/users/WHO/password')).toBe(status === 400)
+})
+
 test('a node takes only passwords of the form that it makes', async () => {
   const { status } = await fetch(`http://${node.address}/v1/users/anna/password`, {
     method: 'PUT',
