@@ -3,10 +3,12 @@ import { deliveryEventsOf } from '../chat/delivery-event.ts'
 import type { DeliveryRecord } from '../chat/delivery-event.ts'
 import { fromJsonRow, jsonRow } from '../chat/row-bytes.ts'
 import type { GroupId } from '../ids/group-id.ts'
-import type { Cancel, Clock, Counter, Logger, Timers } from '../ports.ts'
+import type { Cancel, Clock, Logger, Timers } from '../ports.ts'
 import { Courier } from './courier.ts'
 import type { DeliveryLog, NumberedRecord, ReceiverProgress } from './courier.ts'
 import type { Effect } from './effect.ts'
+import { FreshMessages } from './fresh-messages.ts'
+import type { PartitionMeters } from './meters.ts'
 import type { PartitionRows } from './partition-rows.ts'
 import type { EventDelivery, Receiver, ReceiverStatus } from './receiver.ts'
 import { deliveryKey, deliveryNumber, entityKey, firstDeliveryKey, progressKey } from './rows.ts'
@@ -60,6 +62,7 @@ export class Deliveries implements DeliveryLog {
   readonly #added: Uint8Array[] = []
   /** While couriers are woken: the rows that have just become readable. Those who keep up need not read the store. */
   #fresh: readonly Uint8Array[] = []
+  readonly #messages = new FreshMessages()
   readonly #removals: Effect[] = []
   #isProgressDue = false
   /** Some receiver has no row. The next owner would take it for a new one, which gets nothing of what is there. */
@@ -96,7 +99,8 @@ export class Deliveries implements DeliveryLog {
   }
 
   async #resume(): Promise<void> {
-    const { options, timers, logger, lost } = this.#deps
+    const { options, timers, logger } = this.#deps
+    const { lost } = this.#deps.meters
     const broken = (error: unknown): void => this.#deps.broken(error)
     const { saved, savedFirst, from, oldest, latest } = await readEnds(this.#deps.rows)
     if (this.#isClosed) return
@@ -137,8 +141,11 @@ export class Deliveries implements DeliveryLog {
     now: number,
   ): void {
     if (this.#couriers.length === 0) return
+    const messages = result.events.values().filter((it) => it.kind === 'data')
     for (const event of deliveryEventsOf(name, result)) {
+      const message = event.kind === 'message' ? messages.next().value : undefined
       if (!this.#couriers.some(({ receiver }) => receiver.wants(event))) continue
+      if (message !== undefined) this.#messages.add(this.#next, message)
       const stored = { entity: name, at: now, event, offset: this.#offset }
       const value = jsonRow(stored)
       to.push({ key: deliveryKey(this.#next++), value })
@@ -159,6 +166,7 @@ export class Deliveries implements DeliveryLog {
       for (const { receiver, progress } of this.#couriers) {
         to.push({ key: progressKey(receiver.key), value: jsonRow(progress) })
       }
+      this.#messages.forget(this.#firstUnread)
     }
     if (this.#first !== this.#savedFirst)
       to.push({ key: firstDeliveryKey, value: jsonRow(this.#first) })
@@ -167,7 +175,8 @@ export class Deliveries implements DeliveryLog {
   }
 
   /** The batch that took the rows was proposed at `index`. */
-  proposed(index: number): void {
+  proposed(index: number, effects: readonly Effect[]): void {
+    this.#messages.proposed(effects)
     const upTo = this.#next
     if (this.#added.length === 0) return
     const added = this.#added.splice(0)
@@ -201,6 +210,7 @@ export class Deliveries implements DeliveryLog {
     this.#isClosed = true
     this.#timer?.()
     this.#looking?.()
+    this.#messages.forget()
     for (const courier of this.#couriers) courier.close()
   }
 
@@ -223,6 +233,9 @@ export class Deliveries implements DeliveryLog {
       event,
       message: async () => {
         if (event.kind !== 'message') return null
+        const fresh = this.#messages.get(number)
+        if (fresh !== undefined) return fresh
+        this.#deps.meters.reread.add()
         const { seq } = event
         const only = { limit: 1 }
         const page = await this.#deps.rows.ascending(entityKey(entity), seq, seq + 1, only)
@@ -248,6 +261,13 @@ export class Deliveries implements DeliveryLog {
   get #floor(): number {
     const floors = this.#couriers.map((it) => (it.receiver.isOrdered ? 0 : it.floor))
     return floors.length === 0 ? 0 : Math.min(...floors)
+  }
+
+  /** The first whose message a receiver has yet to read. One that keeps no order reads it when it gets the delivery. */
+  get #firstUnread(): number {
+    return Math.min(
+      ...this.#couriers.map((it) => (it.receiver.isOrdered ? it.floor : it.progress.next)),
+    )
   }
 
   #progressLater(): void {
@@ -311,8 +331,7 @@ export interface DeliveriesDeps {
   readonly timers: Timers
   readonly clock: Clock
   readonly logger: Logger
-  /** Counts deliveries that receivers will never get. */
-  readonly lost: Counter
+  readonly meters: Pick<PartitionMeters, 'lost' | 'reread'>
   /** Makes a batch, if none is open, so that `takeRows` is called. */
   batchDue(): void
   broken(error: unknown): void
@@ -324,7 +343,7 @@ export function deliveriesOf(
     readonly id: GroupId
     readonly deliveries?: DeliveryOptions | null
   },
-  own: Pick<DeliveriesDeps, 'rows' | 'lost' | 'batchDue' | 'broken'>,
+  own: Pick<DeliveriesDeps, 'rows' | 'meters' | 'batchDue' | 'broken'>,
 ): Deliveries | null {
   const { id: partition, deliveries: options = null, timers, clock, logger } = deps
   if (options === null) return null

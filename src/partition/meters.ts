@@ -11,6 +11,7 @@ export interface PartitionMeters {
   readonly broken: Counter
   readonly swept: Counter
   readonly lost: Counter
+  readonly reread: Counter
 }
 
 export function partitionMeters(metrics: Metrics): PartitionMeters {
@@ -49,6 +50,10 @@ export function partitionMeters(metrics: Metrics): PartitionMeters {
     lost: metrics.counter(
       'deliveries_lost_total',
       'Events that a hook or push receiver never took, because they were too many, too old or always refused',
+    ),
+    reread: metrics.counter(
+      'deliveries_reread_total',
+      'Messages that a hook or push receiver needed when they were not in memory, so that they were read from the store',
     ),
   }
 }

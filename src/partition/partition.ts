@@ -282,7 +282,7 @@ export class Partition {
       return
     }
     this.#lastIndex = proposed.index
-    this.#deliveries?.proposed(proposed.index)
+    this.#deliveries?.proposed(proposed.index, effects)
     for (const slot of batch.slots) {
       slot.lastIndex = proposed.index
       this.#sweeper.noticed(slot.name, slot.entity ?? {}, proposed.index)
@@ -349,7 +349,7 @@ export class Partition {
     this.#outbox = outbox
     const deliveries = deliveriesOf(this.#deps, {
       rows: this.#rows,
-      lost: this.#meters.lost,
+      meters: this.#meters,
       batchDue: () => void (this.#owned && this.#batch()),
       broken: (error) => this.#broken(error),
     })

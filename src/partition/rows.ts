@@ -203,6 +203,10 @@ export function stopRow(entity: Uint8Array): Effect {
 /** Where the row's own key begins, behind entity and table. */
 export const rowKeyOffset = 2 + entityKeyBytes
 
+export function isMessageRow(key: Uint8Array): boolean {
+  return key[0] === section.entity && key[rowKeyOffset - 1] === tables.messages
+}
+
 /** The range of an entity's rows whose table is in [from, to). */
 export function tableRange(
   entity: Uint8Array,
