@@ -17,6 +17,7 @@ const bounds = {
   window: [1, 1_000],
   users: [1, 10_000],
   contacts: [1, 100],
+  picture: [0, 100_000],
   trials: [1, 200],
   conns: [1, 50_000],
   settle: [0, 600_000],

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { printTable, say } from '../../src/cli/output.ts'
 import { ownCluster } from '../cluster/bench-target.ts'
@@ -30,9 +31,22 @@ const outstandingRequests = 64
 /** A notice that has not come after so long has failed, ms. New owners send none in their first seconds. */
 const noticeWithinMs = 15_000
 
-type Chat = readonly [writer: BenchSession, reader: string]
+/** `topic`, `readersTopic`: what the two call it. */
+type Chat = readonly [writer: BenchSession, topic: string, reader: string, readersTopic: string]
 
-/** Chats of two in which one writes, and the other has a device and never reads. */
+/** A chat of two, or a group of the two with a picture of so many bytes. */
+async function chatOf(writer: BenchSession, reader: BenchSession, picture: number): Promise<Chat> {
+  if (picture === 0) {
+    await writer.attach(reader.user)
+    return [writer, reader.user, reader.user, writer.user]
+  }
+  const photo = { type: 'jpeg', data: randomBytes(picture).toString('base64').slice(0, picture) }
+  const topic = await writer.newTopic(JSON.stringify({ public: { fn: 'Group', photo } }))
+  await reader.attach(topic)
+  return [writer, topic, reader.user, topic]
+}
+
+/** Chats in which one writes, and the other has a device and never reads. */
 class UnreadChats {
   readonly #sink: NoticeSink
   readonly #writers: readonly BenchSession[]
@@ -47,22 +61,27 @@ class UnreadChats {
   }
 
   /** Each of `count` readers has a chat with `contacts` of as many writers. */
-  static async begin(target: BenchTarget, sink: NoticeSink, count: number, contacts: number) {
+  static async begin(
+    target: BenchTarget,
+    sink: NoticeSink,
+    count: number,
+    contacts: number,
+    picture: number,
+  ) {
     const writers: BenchSession[] = []
-    const readers: string[] = []
+    const readers: BenchSession[] = []
     say(`  ${2 * count} users sign up`)
     await new BenchUsers(target.urls, 2 * count).connectMany(2 * count, async (session, i) => {
       if (i < count) return void writers.push(session)
       await session.ask((id) => `{"hi":{"id":"${id}","dev":"device ${i}"}}`)
-      readers.push(session.user)
-      session.close()
+      readers.push(session)
     })
     const chats: Chat[] = []
     await someAtOnce(outstandingRequests, count * contacts, async (n) => {
-      const chat = [writers[(n + Math.floor(n / count)) % count]!, readers[n % count]!] as const
-      await chat[0].attach(chat[1])
-      chats[n] = chat
+      const writer = writers[(n + Math.floor(n / count)) % count]!
+      chats[n] = await chatOf(writer, readers[n % count]!, picture)
     })
+    for (const reader of readers) reader.close()
     return new UnreadChats(sink, writers, chats)
   }
 
@@ -70,9 +89,9 @@ class UnreadChats {
   async publish(body: string): Promise<void> {
     const chat = this.#quiet.shift()
     if (chat === undefined) throw new Refused('all-chats-busy')
-    const [writer, reader] = chat
+    const [writer, topic, reader, readersTopic] = chat
     const began = performance.now()
-    const both = Promise.all([this.#sink.next(reader, writer.user), writer.publish(reader, body)])
+    const both = Promise.all([this.#sink.next(reader, readersTopic), writer.publish(topic, body)])
     const [notice, seq] = await within(noticeWithinMs, 'the notice of a message', both)
     if (notice.seq !== seq || notice.badge < seq) throw new Refused('other-notice')
     this.#latencies.add(performance.now() - began)
@@ -115,6 +134,7 @@ export const pushCommand = measurement(
     y
       .option('users', number(100, 'who are away; as many others write to them'))
       .option('contacts', number(6, 'unread chats of each, which count for the badge'))
+      .option('picture', number(0, 'above 0 the chats are groups with a picture of so many bytes'))
       .options(loadOptions(256, '30,200')),
   async (target, argv) => {
     ownCluster(target)
@@ -125,7 +145,7 @@ export const pushCommand = measurement(
         'take more --users: at least --contacts, and a chat for each message of --inflight and of --rates'
       throw new CommandFailed('usage', cure)
     }
-    const chats = await UnreadChats.begin(target, sink, users, contacts)
+    const chats = await UnreadChats.begin(target, sink, users, contacts, value(argv, 'picture'))
     const rows = await runLoads(target, chats, loads, (usage) => rowOf(chats, usage))
     chats.close()
     const titles = ['notices/s', 'p50 ms', 'p99 ms', 'server µs/message', 'failed']

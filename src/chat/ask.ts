@@ -39,12 +39,14 @@ export type EntityRequest =
   /**
    * p2p, grp, slf: the row for the `me` list of `uid`; user: their rights on `me`. → MeRow | null
    * (not a member any more). `maxMissed`: asks for {@link MeRow.missedAfter}. `visitsAs`: the level of a visitor; missing: `auth`.
+   * `brief`: a {@link BriefRow} is enough. Owners up to 0.4.1 ignore that.
    */
   | ({
       readonly kind: 'row'
       readonly uid: UserId
       readonly maxMissed?: number
       readonly visitsAs?: AuthLevel
+      readonly brief?: true
     } & Read)
   /** p2p, grp, slf, user: when it last changed, as far as `uid` may see. → RowTimes | null */
   | { readonly kind: 'row-times'; readonly uid: UserId }
@@ -227,6 +229,9 @@ export interface MeRow extends Readonly<ShownColumns & OwnColumns> {
   readonly described?: number
 }
 
+/** What is unread, and whether the member may hear of it. A whole row may hold the picture of its group. */
+export type BriefRow = Pick<MeRow, 'acs' | 'seq' | 'read' | 'visits'>
+
 export interface FoundRow extends Readonly<ShownColumns> {
   readonly updated: number
   readonly mode: number
@@ -263,6 +268,7 @@ export type EntityResponse =
   | Shown
   | UserCard
   | MeRow
+  | BriefRow
   | RowTimes
   | LoginRecord
   | FoundRow

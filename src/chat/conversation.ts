@@ -5,7 +5,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { J, P } from './access-mode.ts'
 import { aliasOrEnd } from './aliases.ts'
 import { isRequestOf } from './entity-requests.ts'
-import type { EntityRequest, MeRow } from './ask.ts'
+import type { BriefRow, EntityRequest, MeRow } from './ask.ts'
 import { namedAt } from './attachments.ts'
 import { changedMembers } from './changed-members.ts'
 import { ownColumns, pickColumns } from './columns.ts'
@@ -307,19 +307,23 @@ export class Conversation implements Entity {
   }
 
   #row(
-    { uid, visitsAs, maxMissed }: Extract<EntityRequest, { kind: 'row' }>,
+    { uid, visitsAs, maxMissed, brief }: Extract<EntityRequest, { kind: 'row' }>,
     env: Env,
-  ): MeRow | null {
+  ): MeRow | BriefRow | null {
     const s = this.#state
     const member = s.live ? memberOrVisitor(s, uid, visitsAs) : undefined
     if (member === undefined) return null
     const { description, head, kind } = s
+    const acs = { want: member.want, given: member.given }
+    const [seq, read] = [head.seq, ownReadOf(s, member)]
+    const visits = s.members.subscribed(uid) === undefined
+    if (brief) return visits ? { acs, seq, read, visits } : { acs, seq, read }
     return {
       ...timesOfRow(s, member),
-      acs: { want: member.want, given: member.given },
-      seq: head.seq,
+      acs,
+      seq,
       clear: Math.max(head.clear, member.clear),
-      read: ownReadOf(s, member),
+      read,
       recv: ownRecvOf(s, member),
       ...(maxMissed === undefined ? {} : { missedAfter: missedAfter(s, member, maxMissed) }),
       online: this.#isOnlineFor(member, env),
@@ -330,7 +334,7 @@ export class Conversation implements Entity {
       ...pickColumns(member.own, ownColumns),
       ...(member.reader ? { chan: true } : {}),
       ...(description.channel ? { isChannel: true } : {}),
-      ...(s.members.subscribed(uid) === undefined ? { visits: true } : {}),
+      ...(visits ? { visits } : {}),
       joined: member.created,
       described: Math.max(description.updated, member.updated),
     }

@@ -6,7 +6,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { FromMemory } from './from-memory.ts'
 import type { FromMemoryDeps } from './from-memory.ts'
 import type { Notice } from './notice.ts'
-import { memberRowOf, targetsOf, unreadElsewhere } from './questions.ts'
+import { briefRowOf, targetsOf, unreadElsewhere } from './questions.ts'
 
 /** Members of all topics whose badge is kept in mind. Above: that of the oldest notice stays as it is. */
 const maxRaised = 100_000
@@ -53,7 +53,7 @@ export class Badges {
     const targets = await targetsOf(ask, uid, name)
     if (!targets) return
     const elsewhere = await unreadElsewhere(ask, uid, name, targets.noticed)
-    const row = await memberRowOf(ask, name, uid)
+    const row = await briefRowOf(ask, name, uid)
     if (!row) return
     const badge = elsewhere + row.seq - row.read
     await this.#work.sendSilent(uid, targets.devices.filter(hasBadge), {

@@ -14,7 +14,7 @@ import type { Sending, Worth } from './look.ts'
 import { LookLines } from './look-lines.ts'
 import { plainTitle, shownName, withoutText, wording } from './notice.ts'
 import type { HeadFacts, Notice } from './notice.ts'
-import { isStillListed, memberRowOf, shownNameOf, targetsOf } from './questions.ts'
+import { briefRowOf, isStillListed, shownNameOf, targetsOf } from './questions.ts'
 import { unreadElsewhere, wantsNotices } from './questions.ts'
 import type { Ask } from './questions.ts'
 import { maxUnpaced, ReaderTurns } from './reader-turns.ts'
@@ -285,7 +285,7 @@ export class PushReceiver implements Receiver {
       const isFresh = this.#deps.clock.monotonic() - listedAt < freshMs
       const isListed = isFresh || (await isStillListed(this.#deps.ask, uid, topic, device))
       if (isListed === false) return null
-      const row = await memberRowOf(this.#deps.ask, topic, uid)
+      const row = await briefRowOf(this.#deps.ask, topic, uid)
       if (row === null || (row !== undefined && (!wantsNotices(row) || row.read >= row.seq)))
         return null
       const question = { kind: 'notice-readers', seq, from: '', only: uid } as const

@@ -1,5 +1,5 @@
 import { J, P, R } from '../chat/access-mode.ts'
-import type { EntityRequest, EntityResponse, MeRow } from '../chat/ask.ts'
+import type { BriefRow, EntityRequest, EntityResponse, MeRow } from '../chat/ask.ts'
 import type { UserCard } from '../chat/command.ts'
 import type { Device, NoticeTargets } from '../chat/devices.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -18,7 +18,17 @@ export function memberRowOf(
   return ask(topic, { kind: 'row', uid, mayBeStale: true }) as Promise<MeRow | null | undefined>
 }
 
-export function wantsNotices({ acs, visits }: MeRow): boolean {
+/** The same without all that the topic shows of itself. */
+export function briefRowOf(
+  ask: Ask,
+  topic: TopicName,
+  uid: UserId,
+): Promise<BriefRow | null | undefined> {
+  const question = { kind: 'row', uid, brief: true, mayBeStale: true } as const
+  return ask(topic, question) as Promise<BriefRow | null | undefined>
+}
+
+export function wantsNotices({ acs, visits }: BriefRow): boolean {
   const needed = J | R | P
   return visits !== true && (acs.want & acs.given & needed) === needed
 }
@@ -55,7 +65,7 @@ export async function unreadElsewhere(
 ): Promise<number> {
   const counts = await Promise.all(
     noticed.map(async (name) => {
-      const row = await memberRowOf(ask, name, uid)
+      const row = await briefRowOf(ask, name, uid)
       // Whoever has left a topic has nothing to read there. No answer: it counts next time.
       return { name, unread: row === undefined ? null : row === null ? 0 : row.seq - row.read }
     }),

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { MeRow } from '../../src/chat/ask.ts'
 import type { Command } from '../../src/chat/command.ts'
 import { nobodyOf } from '../../src/ids/topic-name.ts'
 import { openGroupTopic } from '../../src/session/open-groups.ts'
@@ -146,4 +147,15 @@ test('a former member who visits, takes no invitations and loses R is evicted', 
   expect(give('JRP').events).toEqual([])
   expect(give('JP').events).toEqual([{ kind: 'evict', uid: ben, unsub: false }])
   expect(codes(world.run(ben, topic, visit))).toEqual([403])
+})
+
+test('a brief row has the numbers and rights of the whole one, and nothing that the group shows', () => {
+  const world = people()
+  world.run(anna, topic, visit)
+  world.run(ben, topic, { kind: 'sub' })
+  for (const uid of [anna, ben]) {
+    const { acs, seq, read, visits, ...rest } = world.ask(topic, { kind: 'row', uid }) as MeRow
+    expect([visits === true, rest.public]).toEqual([uid === anna, { fn: name }])
+    expect(world.ask(topic, { kind: 'row', uid, brief: true })).toEqual({ acs, seq, read, visits })
+  }
 })

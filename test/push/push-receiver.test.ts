@@ -78,6 +78,9 @@ test('the badge counts what is unread in all topics; those that were read are fo
     },
   ])
   expect(asked).toContainEqual([ben, { kind: 'notice', topic: lunch, seen: [read] }])
+  // A whole row would bring the picture of each group, for each notice.
+  const rows = asked.map(([, question]) => question).filter(({ kind }) => kind === 'row')
+  expect(rows).toMatchObject([{ brief: true }, { brief: true }])
 })
 
 test('without content a notice names neither people nor groups, and has no text', async () => {
