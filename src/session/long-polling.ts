@@ -201,18 +201,12 @@ export class LongPolling {
     // The message has left the queue of its session, but it stays in memory if the client does not read the response.
     const { untaken } = this.#deps.queueBounds
     const { socket } = response.req
-    let isCut = false
-    const reader = {
-      cut: (): void => {
-        isCut = true
-        this.#cut(sid, response.req)
-      },
-    }
+    const reader = { cut: (): void => this.#cut(sid, response.req) }
     untaken.wait(reader, [answer])
     response.once('close', () => {
       untaken.taken(reader)
-      // Node 26.0 (but not 26.15) calls a response finished that was cut, or whose connection has broken.
-      if (isCut || socket.errored !== null || !response.writableFinished) giveBack()
+      // Node 26.0 (but not 26.15) calls a response finished whose write was cut or has failed. Its socket has the error.
+      if (socket.errored !== null || !response.writableFinished) giveBack()
     })
     this.#answer(response, answer)
   }

@@ -118,3 +118,27 @@ test('the answer to a poll is given back if its client resets the connection mea
   await eventually(() => untaken() === 0)
   expect(givenBack).toBe(1)
 })
+
+test('so is one that comes when the connection has been cut, but its response does not know yet', async () => {
+  const message = Buffer.from('{}')
+  const sockets: Socket[] = []
+  const note = (it: unknown): void => void sockets.push((it as { socket: Socket }).socket)
+  subscribe('http.server.request.start', note)
+  onTestFinished(() => void unsubscribe('http.server.request.start', note))
+  const givenBack: Buffer[] = []
+  const relay: PollRelay = {
+    self: 1,
+    ask: async (_node, { missed }) => {
+      if (missed) return (givenBack.push(missed), null)
+      sockets.find((it) => it.localPort === edge.port)!.destroy()
+      return message
+    },
+  }
+  await using edge = await TestEdge.open({}, [], undefined, relay)
+  const cut = await RawClient.open(edge.port)
+  const path = `/v0/channels/lp?apikey=${stockKey}&sid=2-elsewhere`
+  cut.socket.write(`GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`)
+  await cut.ended
+  await eventually(() => (edge.counts.get('session_untaken_bytes') ?? 0) === 0)
+  expect([cut.received.length, givenBack]).toEqual([0, [message]])
+})
