@@ -29,7 +29,7 @@ interface BackupRequest {
 type Run = (to: Backups, request: BackupRequest) => Promise<unknown>
 
 const routes: readonly (readonly ['GET' | 'POST' | 'DELETE', url: string, run: Run])[] = [
-  ['POST', '/v1/cuts', (to) => to.cut()],
+  ['POST', '/v1/cuts', (to, { query }) => to.cut(query['run'])],
   ['GET', '/v1/cuts/:cut/partitions/:partition', rows],
   ['GET', '/v1/cuts/:cut/files/:file', filePart],
   ['DELETE', '/v1/cuts/:cut', (to, { params }) => to.end(params['cut'] ?? '')],

@@ -68,6 +68,8 @@ export interface BackupsDeps {
 
 /** A cut that this node has coordinated. */
 interface KnownCut {
+  readonly made: NewCut
+  readonly run: string | undefined
   /** Which node has a partition. */
   readonly places: ReadonlyMap<GroupId, NodeIndex>
   readonly pageSizes: Map<NodeIndex, PartSize>
@@ -137,9 +139,14 @@ export class Backups {
     }
   }
 
-  /** Throws BackupFailed. You may try again. */
-  async cut(): Promise<NewCut> {
+  /**
+   * Throws BackupFailed. You may try again. `run` names the command that asks. If it has missed the answer and asks again, it gets
+   * the same cut: each new one would take one of the few views of every node.
+   */
+  async cut(run?: string): Promise<NewCut> {
     const { clock, partitions, logger, restorer } = this.#deps
+    const earlier = [...this.#known.values()].findLast((it) => run !== undefined && it.run === run)
+    if (earlier !== undefined && (await this.#keepViews(earlier))) return earlier.made
     const restore = restorer.unfinished()
     if (restore !== null && (await restorer.written()).length === 0) {
       throw new BackupFailed(`a restore is not finished; ${restoreCure(restore.backup)}`)
@@ -156,9 +163,10 @@ export class Backups {
       if (held.includes(false)) {
         throw new BackupFailed('messages could not be held back for long enough. Try again', true)
       }
-      this.#remember(id, placesOf(members, led, partitions))
+      const made = { id, at, heldMs, partitions }
+      this.#remember(made, run, placesOf(members, led, partitions))
       logger.info({ heldMs, partitions }, 'a cut of the cluster was taken for a backup')
-      return { id, at, heldMs, partitions }
+      return made
     } catch (error) {
       await this.end(id)
       throw error
@@ -173,7 +181,7 @@ export class Backups {
     if (cut === undefined || node === undefined) {
       throw new BackupFailed('there is no such cut any more. Start again')
     }
-    this.#keepViews(id, cut)
+    if (clock.monotonic() - cut.keptAt >= keepEveryMs) void this.#keepViews(cut)
     const size = cut.pageSizes.get(node) ?? new PartSize(pageSlackMs)
     cut.pageSizes.set(node, size)
     const [asked, began] = [size.bytes, clock.monotonic()]
@@ -231,16 +239,15 @@ export class Backups {
     if (new Set(served.flat()).size < this.#deps.partitions) throw new BackupFailed(noLeader, true)
   }
 
-  #keepViews(id: CutId, cut: KnownCut): void {
-    const now = this.#deps.clock.monotonic()
-    if (now - cut.keptAt < keepEveryMs) return
-    cut.keptAt = now
-    for (const node of new Set(cut.places.values()))
-      void this.#deps.ask(node, ['keep', id], holdAnswerMs)
+  /** Resolves with false if a node says that it has given up its view. One that is silent fails the backup only if it stays so. */
+  async #keepViews(cut: KnownCut): Promise<boolean> {
+    cut.keptAt = this.#deps.clock.monotonic()
+    const keep = (node: NodeIndex) => this.#deps.ask(node, ['keep', cut.made.id], holdAnswerMs)
+    return !(await Promise.all([...new Set(cut.places.values())].map(keep))).includes(false)
   }
 
-  #remember(id: CutId, places: ReadonlyMap<GroupId, NodeIndex>): void {
-    this.#known.set(id, { places, pageSizes: new Map(), keptAt: -Infinity })
+  #remember(made: NewCut, run: string | undefined, places: KnownCut['places']): void {
+    this.#known.set(made.id, { made, run, places, pageSizes: new Map(), keptAt: -Infinity })
     const [oldest] = this.#known.keys()
     if (this.#known.size > maxKnown && oldest !== undefined) this.#known.delete(oldest)
   }

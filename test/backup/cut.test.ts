@@ -126,6 +126,26 @@ test('a node keeps its view while the partitions of others are read, and no long
   expect(await read(2)).toContain('does not have the backup any more')
 })
 
+test('a run that asks again gets the same cut while the nodes have it, and nobody else does', async () => {
+  const { world, backups } = await worldWith(new Prng(1), 'holds')
+  await world.settle(100)
+  const idFor = async (run?: string): Promise<string> => {
+    const taking = backups.cut(run)
+    await world.settle(1_000)
+    return (await taking).id
+  }
+  const first = await idFor('a')
+  expect(new Set([first, await idFor('b'), await idFor(), await idFor()]).size).toBe(4)
+  for (let n = 0; n < 2; n++) {
+    world.time.advance(100_000)
+    expect(await idFor('a')).toBe(first)
+  }
+  world.time.advance(121_000)
+  const second = await idFor('a')
+  expect(second).not.toBe(first)
+  expect(await idFor('a')).toBe(second)
+})
+
 describe('a view and the disk', () => {
   /** Node 2 owns partition 1, and node 3 partition 2. */
   async function cutOf(isFull: boolean) {

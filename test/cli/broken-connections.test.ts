@@ -112,6 +112,11 @@ test('a backup goes on', async () => {
   expect(made).toMatchObject({ users: 2, messages: 1, files: 1 })
 })
 
+test('also if more answers to its cut are lost than a node keeps views', async () => {
+  const admin = await losing(Array(4).fill(/POST .*cuts/))
+  expect(await printed(`backup create ${join(dir, 'cuts')}`, admin)).toMatchObject({ users: 2 })
+})
+
 test('but not for ever', async () => {
   const admin = await losing(Array(12).fill(/partitions\/1$/))
   expect(await run(`backup create ${join(dir, 'third')}`, admin)).toMatchObject({

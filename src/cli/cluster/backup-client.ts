@@ -106,8 +106,8 @@ export class ClusterCut implements BackupSource {
 
   static async take(admin: AdminClient): Promise<ClusterCut> {
     const parts = partsOf(admin)
-    // The nodes give up a cut whose answer was lost, because nobody reads it.
-    const { body } = await parts.call('POST', '/v1/cuts')
+    // By `run` the node knows a repetition. Nodes up to 0.4.1 take a new cut each time, and give up those that nobody reads.
+    const { body } = await parts.call('POST', `/v1/cuts?run=${randomUUID()}`)
     return new ClusterCut(body as NewCut, parts)
   }
 
