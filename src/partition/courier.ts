@@ -80,7 +80,7 @@ class OpenDelivery implements Errand {
 
 /**
  * Hands the deliveries of one partition to one receiver while this node owns the partition. It reads them from their
- * rows, a few at a time, so a receiver that is away costs no memory.
+ * rows, a few at a time, so a receiver that is away costs hardly any memory.
  */
 export class Courier {
   readonly receiver: Receiver

@@ -1,4 +1,5 @@
 import type { StoredMessage } from '../chat/message-row.ts'
+import { ownText } from '../limits.ts'
 import type { Effect } from './effect.ts'
 import { isMessageRow } from './rows.ts'
 
@@ -19,7 +20,8 @@ export class FreshMessages {
   add(number: number, message: StoredMessage): void {
     const weight = this.#weight + weightOf(message)
     if (weight > maxFreshWeight) return
-    this.#messages.set(number, message)
+    const { from, ts, head, content } = message
+    this.#messages.set(number, { from, ts, head: head && ownText(head), content: ownText(content) })
     this.#weight = weight
   }
 

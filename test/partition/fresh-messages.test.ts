@@ -5,6 +5,7 @@ import type { StoredMessage } from '../../src/chat/message-row.ts'
 import { maxFreshWeight } from '../../src/partition/fresh-messages.ts'
 import type { EventDelivery, Receiver } from '../../src/partition/receiver.ts'
 import { entityKey } from '../../src/partition/rows.ts'
+import { liveHeap } from '../session/heap.ts'
 import { publish, topic, withGroup } from './world.ts'
 
 /** A partition whose receiver takes every message at once, and is done with them when the test says so. */
@@ -67,6 +68,21 @@ test('one that keeps an order finds in memory what has waited, up to the bound',
     open[n - 1]!(true)
   }
   expect(rereads).toEqual([0, 0, 0, 1, 2])
+})
+
+test('a short message keeps nothing of the long request that it was cut from', async () => {
+  const { it, taken, settle, reread } = await withReceiver()
+  const before = liveHeap()
+  for (let n = 1; n <= 100; n++) {
+    const request = JSON.stringify([{ mime: `text/plain ${n}` }, `a short text ${n}`]).padEnd(
+      500_000,
+    )
+    const [head, content] = /(\{.*\}),(".*")/.exec(request)!.slice(1)
+    it.ask(`${n}`, { ...publish(n), head, content } as Command)
+  }
+  await settle()
+  expect(liveHeap() - before).toBeLessThan(10_000_000)
+  expect([(await taken[99]!.message())?.content, reread()]).toEqual(['"a short text 100"', 0])
 })
 
 test('a former owner reads the store: it does not hear what is deleted any more', async () => {
