@@ -23,6 +23,8 @@ export async function* resumedObject(
   ask: (from: number) => Promise<Response>,
 ): AsyncGenerator<Uint8Array, void> {
   const etag = first.headers.get('etag')
+  const mayResume =
+    etag !== null && !etag.startsWith('W/') && (from === 0 || isRest(first, from, to))
   let at = from
   let step = { endsAt: at + stepBytes, breaks: 0 }
   for (let answer = first; answer.body !== null;) {
@@ -34,12 +36,19 @@ export async function* resumedObject(
       return
     } catch (error) {
       if (at === to) return
-      if (!etag || etag.startsWith('W/') || ++step.breaks >= maxBreaks) throw error
+      if (!mayResume || ++step.breaks >= maxBreaks) throw error
     }
     answer = await ask(at)
     const isSame = answer.headers.get('etag') === etag
-    if (isSame && answer.headers.get('content-range')?.startsWith(`bytes ${at}-`)) continue
+    if (isSame && isRest(answer, at, to)) continue
     await answer.body?.cancel()
     throw new Error(isSame ? otherRange : replaced)
   }
+}
+
+/** True if the answer has just the bytes [from, to), as far as the object has them. */
+function isRest({ headers }: Response, from: number, to = Infinity): boolean {
+  const [, first, last, size] =
+    /^bytes (\d+)-(\d+)\/(\d+|\*)$/.exec(headers.get('content-range') ?? '') ?? []
+  return Number(first) === from && Number(last) + 1 === Math.min(to, Number(size) || Infinity)
 }

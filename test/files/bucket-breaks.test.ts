@@ -86,6 +86,7 @@ test.for([
   ['has a weak ETag', 'W/"1"', gives({ content: other, etag: 'W/"1"' }), 'Is the S3 server up'],
   ['is the whole object', '"1"', gives({ range: '' }), 'header Range'],
   ['begins elsewhere', '"1"', gives({ range: '999999-' }), 'header Range'],
+  ['ends too early', '"1"', gives({ range: '300000-400000' }), 'header Range'],
   ['is gone', '"1"', says(404, 'NoSuchKey'), 'NoSuchKey'],
 ] as const)('a stream takes nothing of a rest that %s', async ([, etag, rest, why]) => {
   const bucket = await bucketOf([gives({ only: 300_000, etag }), rest])
@@ -96,6 +97,11 @@ test.for([
   await expect(read()).rejects.toThrow(why)
   const got = Buffer.concat(pieces)
   expect(got.equals(object.subarray(0, got.length))).toBe(true)
+})
+
+test('nothing is added to a first answer that has ignored its range', async () => {
+  const bucket = await bucketOf([gives({ only: 100_000, range: '' }), gives()])
+  await expect(buffer(bucket.read('a', 1_000, 300_000))).rejects.toThrow(BucketFailed)
 })
 
 test('an object that is replaced while it is read into memory is read anew', async () => {
