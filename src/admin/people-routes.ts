@@ -42,7 +42,9 @@ type Route = readonly [
 export const maxNoteLength = 200
 
 const takesNoPassword =
-  'this POST draws the password itself, and takes no body. To send a password: PUT /v1/users/WHO/password'
+  'this POST draws the password itself, and takes no body. To send one that you have drawn: PUT /v1/users/WHO/password (docs/operating/admin-endpoints.md names its form)'
+/** As JSON. */
+const emptyBodies: ReadonlySet<string> = new Set(['{}', '""'])
 
 const count = { type: 'integer', minimum: 0, maximum: Number.MAX_SAFE_INTEGER }
 const text = (maxLength: number): object => ({ type: 'string', maxLength })
@@ -122,7 +124,7 @@ const routes: readonly Route[] = [
     'POST',
     '/v1/users/:who/password',
     async (to, { params, query, body, by }) =>
-      Object.keys(body ?? {}).length > 0
+      !emptyBodies.has(JSON.stringify(body ?? {}))
         ? refusalOf('bad-request', takesNoPassword)
         : to.resetPassword(who(params), by, query['login']),
   ],

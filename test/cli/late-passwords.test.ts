@@ -141,6 +141,7 @@ test('a service that is no node gets no password', async () => {
 test.for([
   ['application/json', '{"password":"abcdefghjkmnpqrs"}', 400],
   ['application/json', '{"login":"annie"}', 400],
+  ['application/json', '12345678', 400],
   ['text/plain', 'abcdefghjkmnpqrs', 400],
   ['application/json', '{}', 200],
   ['application/json', 'null', 200],
