@@ -20,7 +20,7 @@ try {
   const [{ filename }] = JSON.parse(run('npm', ['pack', '--json', '--pack-destination', stage], root))
   mkdirSync(folder)
   run('tar', ['-xzf', join(stage, filename), '--strip-components=1', '-C', folder], stage)
-  // Exactly what the lock file names, each verified by its hash. Native parts come ready-made for all systems.
+  // Exactly what the lock file names, each verified by its hash. LevelDB comes ready-made for all systems, optional native parts only for this one.
   copyFileSync(join(root, 'package-lock.json'), join(folder, 'package-lock.json'))
   run('npm', ['ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund'], folder)
   // Its marks of where each package came from are of no use to anybody.

@@ -252,7 +252,7 @@ export class NodeRun {
     takeDataFormat(data)
     await loadNativeCrc().catch((error: unknown) =>
       this.#log.info(
-        { error: String(error) },
+        { error: String(error).split('. ')[0] }, // the rest advises to remove node_modules
         'checksums take some more time: the package @node-rs/crc32 does not run here',
       ),
     )

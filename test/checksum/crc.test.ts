@@ -13,6 +13,13 @@ const parts = fc
   )
   .map(([fill, from, length]) => Buffer.alloc(from + length + 1, fill).subarray(from, -1))
 
+test('a package that gives other sums is not used', async () => {
+  const wrong = { crc32: () => 1, crc32c: () => 1 }
+  await expect(loadNativeCrc(async () => wrong)).rejects.toThrow('wrong')
+  const long = Buffer.alloc(minNativeBytes)
+  expect(crc32(long)).toBe(zlibCrc32(long))
+})
+
 // What one node has written with the package, another one reads without it.
 describe.for([
   ['without', async () => {}],
