@@ -90,6 +90,7 @@ export class DiskSpace implements FreeSpace {
     const space = new DiskSpace(deps)
     space.#reserved = await deps.volume.reserved()
     space.#meters.reserve.set(space.#reserved)
+    if (space.#reserved > deps.reserveBytes) await space.#reserve(deps.reserveBytes)
     await space.#look()
     space.#leastReserve = keptForStart * deps.reserveBytes
     return space

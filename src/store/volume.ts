@@ -21,7 +21,7 @@ export interface Volume {
   /** Size of the reserve, bytes. */
   reserved(): Promise<number>
   /**
-   * Brings the reserve to this size, or closer to it: where its bytes must be written, it grows by one piece.
+   * Brings the reserve to this size, or closer to it: it grows by one step, which is small where its bytes must be written.
    * Its space is taken, so that no other program can have it.
    */
   reserve(bytes: number): Promise<void>
@@ -29,6 +29,8 @@ export interface Volume {
 
 /** So much is written at a time, bytes: others need the disk, too. */
 const pieceBytes = 1024 * 1024
+/** So much is added at a time without writing it, bytes: nothing can stop that call, and a file system in memory fills each page. */
+const stepBytes = 64 * pieceBytes
 /** The unit of `blocks` in stat(2). */
 const statBlockBytes = 512
 /** In another thread, so that nobody waits for them. */
@@ -43,8 +45,9 @@ export class NodeVolume implements Volume {
   /** Nobody reads the reserve, so it is written past the cache of the kernel, where that can be done. */
   #mayBeDirect = process.platform === 'linux'
   readonly #logger: Logger
-  /** Null: it has failed once, so the reserve is written. */
-  #loadFallocate: (() => Promise<Fallocate>) | null
+  readonly #loadFallocate: () => Promise<Fallocate>
+  #fallocate: Promise<Fallocate | void> | undefined
+  #hasComplained = false
 
   constructor(dir: string, logger: Logger, load = loadFallocate) {
     this.#dir = dir
@@ -74,25 +77,27 @@ export class NodeVolume implements Volume {
     // One piece is always written: a disk may have space, and still refuse writes.
     const written = Math.min(size + pieceBytes, bytes)
     await this.#write(size, written)
-    if (written < bytes) await this.#allocate(written, bytes)
+    if (written < bytes) await this.#allocate(written, Math.min(size + stepBytes, bytes))
   }
 
   /** Takes the space without writing it, if the file system can. Otherwise the reserve stays as it is. */
   async #allocate(size: number, bytes: number): Promise<void> {
-    const load = this.#loadFallocate
-    if (load === null) return
-    const fallocate = await load().catch((error: unknown) => this.#mustWrite(String(error)))
+    this.#fallocate ??= this.#loadFallocate().catch((error: unknown) =>
+      this.#complain(String(error)),
+    )
+    const fallocate = await this.#fallocate
     if (fallocate === undefined) return
     await using file = await open(this.#path, 'r+')
     const isDone = await fallocate(file.fd, size, bytes - size)
     // Some file systems say yes, and take no space.
     if (isDone && (await file.stat()).blocks * statBlockBytes >= bytes) return
     await file.truncate(size)
-    this.#mustWrite('the file system has not taken the space')
+    this.#complain(isDone ? 'it has taken no space' : 'the file system lacks it, or has no space')
   }
 
-  #mustWrite(error: string): undefined {
-    this.#loadFallocate = null
+  #complain(error: string): void {
+    if (this.#hasComplained) return
+    this.#hasComplained = true
     this.#logger.info(
       { error },
       'the disk reserve is written little by little: fallocate has failed',

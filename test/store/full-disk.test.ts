@@ -82,6 +82,13 @@ describe('the space of a disk', () => {
     expect(seen.values.get('disk_reserve_bytes')).toBe(reserveBytes)
   })
 
+  test('a start with a lower option gives the rest of the reserve back', async () => {
+    const volume = new FakeVolume()
+    volume.size = 4 * reserveBytes
+    await watch(volume)
+    expect(volume.size).toBe(reserveBytes)
+  })
+
   test('half of the reserve is given up while the node runs, the rest when it has to start', async () => {
     const volume = new FakeVolume()
     const first = await watch(volume)

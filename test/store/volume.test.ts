@@ -73,3 +73,14 @@ test.for<[string, () => Promise<Fallocate>]>([
   expect(steps).toEqual([mib, 2 * mib, 3 * mib, 4 * mib])
   expect(lines).toHaveLength(1)
 })
+
+test.runIf(process.platform === 'linux')(
+  'after one failure it goes on in steps of 64 MiB',
+  async () => {
+    const results = [async () => false]
+    const fallocate = await loadFallocate()
+    const failsOnce: Fallocate = (...call) => results.pop()?.() ?? fallocate(...call)
+    const steps = await stepsTo(new NodeVolume(dir, logger, async () => failsOnce), 80 * mib)
+    expect(steps).toEqual([mib, 65 * mib, 80 * mib])
+  },
+)
