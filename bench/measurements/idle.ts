@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { BenchSession } from '../load/bench-session.ts'
 import type { BenchTarget } from '../cluster/bench-target.ts'
 import { BenchUsers } from '../load/bench-users.ts'
-import { rounded } from '../load/latencies.ts'
+import { median, rounded } from '../load/latencies.ts'
 import { residentKb } from '../cluster/process-usage.ts'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
 
@@ -18,6 +18,8 @@ export interface IdleResult {
   readonly connections: number
   /** By how much the memory of all servers grew, divided by the connections. */
   readonly kbPerConnection: number | null
+  /** The same for the median of its parts: without what a process takes once, as when V8 doubles its young generation. */
+  readonly medianKb: number | null
   readonly kbBefore: number | null
   readonly kbAfter: number | null
   readonly connectsPerS: number | null
@@ -25,11 +27,12 @@ export interface IdleResult {
 }
 
 /**
- * Connections that are made first and kept. Afterwards code is loaded, users have signed up, and
- * each heap has its full young generation. That is a cost for each process, not for each
- * connection.
+ * Connections that are made first and kept. Afterwards code is loaded, and users have signed up.
+ * That is a cost for each process, not for each connection.
  */
 const warmConnections = 2_000
+/** The others are made in so many parts. */
+const parts = 5
 
 /** Measures the memory of connections that are logged in and do nothing. */
 export async function benchIdle(
@@ -51,7 +54,16 @@ export async function benchIdle(
   await pause(settings.settleMs)
   const before = residentKb(pids)
   const began = performance.now()
-  await users.connectMany(settings.connections, enter)
+  const growths: number[] = []
+  for (let left = settings.connections; left > 0;) {
+    const [count, from] = [
+      Math.min(left, Math.ceil(settings.connections / parts)),
+      residentKb(pids),
+    ]
+    await users.connectMany(count, enter)
+    growths.push((residentKb(pids) - from) / count)
+    left -= count
+  }
   const elapsed = (performance.now() - began) / 1000
   await pause(settings.settleMs)
   const after = residentKb(pids)
@@ -61,6 +73,7 @@ export async function benchIdle(
   return {
     connections: settings.connections,
     kbPerConnection: rounded((after - before) / settings.connections),
+    medianKb: rounded(median(growths)),
     kbBefore: rounded(before, 0),
     kbAfter: rounded(after, 0),
     connectsPerS: rounded(settings.connections / elapsed, 0),
