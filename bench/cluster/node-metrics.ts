@@ -68,7 +68,7 @@ export class NodeWatch {
 /** A slow disk takes minutes for it, ms. */
 const reserveMs = 600_000
 
-/** Resolves when the nodes of a temporary cluster have written their reserves for a full disk, as they do once in their lives. */
+/** Resolves when the nodes of a temporary cluster have taken their reserves for a full disk, as they do once in their lives. */
 export async function reservesAreWhole({ admins }: BenchTarget): Promise<void> {
   const wanted = defaultOptions()['disk-reserve-bytes']
   for (const { address } of admins) {
@@ -77,7 +77,7 @@ export async function reservesAreWhole({ admins }: BenchTarget): Promise<void> {
       const bytes = valueIn(String(body), 'flotilla_disk_reserve_bytes') // NaN: an older build keeps none
       if (bytes < wanted) throw new Error(`${bytes} of ${wanted} bytes`)
     }
-    await eventually(reserveMs, 'a node has not written its reserve', isWhole, undefined, 1_000)
+    await eventually(reserveMs, 'a node has not taken its reserve', isWhole, undefined, 1_000)
   }
 }
 

@@ -55,7 +55,7 @@ export async function benchRest(
     }
   }
   await publish(0)
-  tell('  the nodes write their reserves for a full disk')
+  tell('  the nodes take their reserves for a full disk')
   await reservesAreWhole(target)
   const chats = new ManyChats(target.urls)
   const rows = []
