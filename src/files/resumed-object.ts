@@ -22,9 +22,8 @@ export async function* resumedObject(
   { from, to }: ObjectRange,
   ask: (from: number) => Promise<Response>,
 ): AsyncGenerator<Uint8Array, void> {
-  const etag = first.headers.get('etag')
-  const mayResume =
-    etag !== null && !etag.startsWith('W/') && (from === 0 || isRest(first, from, to))
+  const etag = first.headers.get('etag') ?? ''
+  const mayResume = etag !== '' && !etag.startsWith('W/') && (from === 0 || isRest(first, from, to))
   let at = from
   let step = { endsAt: at + stepBytes, breaks: 0 }
   for (let answer = first; answer.body !== null;) {

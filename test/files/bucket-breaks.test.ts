@@ -83,6 +83,7 @@ test.for([
 test.for([
   ['is another version', '"1"', gives({ content: other, etag: '"2"' }), 'was replaced'],
   ['names no version', null, gives({ content: other, etag: null }), 'Is the S3 server up'],
+  ['has an empty ETag', '', gives({ content: other, etag: '' }), 'Is the S3 server up'],
   ['has a weak ETag', 'W/"1"', gives({ content: other, etag: 'W/"1"' }), 'Is the S3 server up'],
   ['is the whole object', '"1"', gives({ range: '' }), 'header Range'],
   ['begins elsewhere', '"1"', gives({ range: '999999-' }), 'header Range'],
