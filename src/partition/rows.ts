@@ -204,7 +204,7 @@ export function stopRow(entity: Uint8Array): Effect {
 export const rowKeyOffset = 2 + entityKeyBytes
 
 export function isMessageRow(key: Uint8Array): boolean {
-  return key[0] === section.entity && key[rowKeyOffset - 1] === tables.messages
+  return isEntityRow(key) && key[rowKeyOffset - 1] === tables.messages
 }
 
 /** The range of an entity's rows whose table is in [from, to). */
