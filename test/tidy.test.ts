@@ -8,7 +8,7 @@ import { bareCode, circles, floors, functionsOf, importsOf, root, sources } from
  * The rules of the house, held against its files: floors, sizes, names, banned calls, numbered
  * invariants. Each rule is data; docs/architecture.md explains them.
  */
-const ground = ['assert', 'errors', 'limits', 'majority', 'ports']
+const ground = ['assert', 'errors', 'limits', 'majority', 'ports', 'small-map']
 
 /** Packages that decide from values alone, and the pure rooms that may use them. */
 const purePackages: Readonly<Record<string, readonly string[]>> = {

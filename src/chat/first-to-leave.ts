@@ -1,3 +1,5 @@
+import type { Entries } from '../small-map.ts'
+
 /** Something with the time when it left, ms since 1970; 0: it has not. */
 interface Leaver {
   readonly left: number
@@ -8,13 +10,13 @@ interface Leaver {
  * was found or has come back.
  */
 export class FirstToLeave<K extends string, V extends Leaver> {
-  readonly #all: ReadonlyMap<K, V>
+  readonly #all: Entries<K, V>
   readonly #leftOf: (it: V) => number
   /** Who left, and when; the first stands last. */
   #order: (readonly [K, number])[] = []
 
   /** `leftOf`: 0 for those who are never found. It must not change for somebody who has left. */
-  constructor(all: ReadonlyMap<K, V>, leftOf: (it: V) => number = (it) => it.left) {
+  constructor(all: Entries<K, V>, leftOf: (it: V) => number = (it) => it.left) {
     this.#all = all
     this.#leftOf = leftOf
   }

@@ -1,6 +1,7 @@
 import { sometimes } from '../assert.ts'
 import { userIdFromBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { SmallMap } from '../small-map.ts'
 import { O } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import { applyChange, columnsWeight, emptied, ownColumns } from './columns.ts'
@@ -24,7 +25,7 @@ type Mark = 'read' | 'recv'
 
 /** Everybody who is or was subscribed to a topic. */
 export class Members {
-  readonly #byUser = new Map<UserId, Member>()
+  readonly #byUser = new SmallMap<UserId, Member>()
   readonly #dirty: Member[] = []
   #removed: Member[] = []
   #subscribers = 0

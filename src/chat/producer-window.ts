@@ -11,13 +11,33 @@ export const pagesKept = 9
  */
 class Page {
   readonly number: number
-  n0: number
-  readonly seqs: number[] = []
-  readonly hashes: number[] = []
+  readonly n0: number
+  /** Seq and hash take turns. It begins with room for one publish: an empty list would grow to 17 places at once. */
+  readonly entries: number[]
 
-  constructor(number: number, n0: number) {
+  /** `seq` and `hash` are those of publish `n0`. */
+  constructor(number: number, n0: number, seq: number, hash: number) {
     this.number = number
     this.n0 = n0
+    this.entries = [seq, hash]
+  }
+
+  /** The number of its last publish. */
+  get last(): number {
+    return this.n0 + this.entries.length / 2 - 1
+  }
+
+  /** Undefined if the page has no publish `n`. */
+  seqOf(n: number): number | undefined {
+    return n < this.n0 ? undefined : this.entries[2 * (n - this.n0)]
+  }
+
+  hashOf(n: number): number {
+    return this.entries[2 * (n - this.n0) + 1] ?? 0
+  }
+
+  push(seq: number, hash: number): void {
+    this.entries.push(seq, hash)
   }
 }
 
@@ -38,7 +58,8 @@ const gap: Verdict = { kind: 'gap' }
  * of its own, so a publish rewrites at most 32 entries, however large the window is.
  */
 export class ProducerWindow {
-  readonly pages: Page[] = []
+  /** Ascending. Replaced with each new page, so that it has no spare room. */
+  pages: readonly Page[] = []
   last = 0
   /** So many pages at the end have changed since they were taken. */
   #changed = 0
@@ -46,7 +67,7 @@ export class ProducerWindow {
   /** The seq of the last publish. It orders producers by their last use. */
   get lastSeq(): number {
     const page = this.pages[this.pages.length - 1]
-    return page?.seqs[page.seqs.length - 1] ?? 0
+    return page?.seqOf(page.last) ?? 0
   }
 
   /** Its rows are among the first so many slots. */
@@ -61,11 +82,10 @@ export class ProducerWindow {
     for (let i = this.pages.length - 1; i >= 0; i--) {
       const page = this.pages[i]
       if (page === undefined || page.number > number) continue
-      const seq = page.number === number ? page.seqs[n - page.n0] : undefined
-      const hash = page.hashes[n - page.n0]
-      if (seq === undefined || hash === undefined) return forgotten
-      if (seq === page.seqs[n - page.n0 - 1]) return forgotten // skipped
-      return { kind: 'known', seq, hash }
+      const seq = page.number === number ? page.seqOf(n) : undefined
+      if (seq === undefined) return forgotten
+      if (seq === page.seqOf(n - 1)) return forgotten // skipped
+      return { kind: 'known', seq, hash: page.hashOf(n) }
     }
     return forgotten
   }
@@ -78,20 +98,15 @@ export class ProducerWindow {
     assert(this.pages.length === 0 || n > this.last, 'CHAT-7', { last: this.last, n })
     assert(seq > this.lastSeq, 'CHAT-7', { lastSeq: this.lastSeq, seq })
     const number = Math.floor(n / pageEntries)
-    let page = this.pages[this.pages.length - 1]
-    if (page === undefined || page.number !== number) {
-      page = new Page(number, n)
-      this.pages.push(page)
+    const page = this.pages[this.pages.length - 1]
+    if (page?.number === number) {
+      while (page.last + 1 < n) page.push(this.lastSeq, 0)
+      page.push(seq, hash)
+      this.#changed ||= 1
+    } else {
+      this.pages = kept(this.pages.concat(new Page(number, n, seq, hash)))
       this.#changed++
-      this.#dropOld(number)
     }
-    while (page.n0 + page.seqs.length < n) {
-      page.seqs.push(this.lastSeq)
-      page.hashes.push(0)
-    }
-    page.seqs.push(seq)
-    page.hashes.push(hash)
-    this.#changed ||= 1
     this.last = n
   }
 
@@ -105,35 +120,35 @@ export class ProducerWindow {
   /** Takes a page that was read from its row. Pages come in any order. */
   restore(value: Uint8Array): void {
     const row = new RowReader(value)
-    const page = new Page(row.varint(), row.varint())
-    let seq = 0
+    const [number, n0] = [row.varint(), row.varint()]
+    let seq = row.varint()
+    const page = new Page(number, n0, seq, row.word())
     while (!row.atEnd) {
       seq += row.varint()
-      page.seqs.push(seq)
-      page.hashes.push(row.word())
+      page.push(seq, row.word())
     }
-    this.pages.push(page)
-    this.pages.sort((a, b) => a.number - b.number)
-    const newest = this.pages[this.pages.length - 1] ?? page
-    this.#dropOld(newest.number)
-    this.last = newest.n0 + newest.seqs.length - 1
+    this.pages = kept(this.pages.concat(page).sort((a, b) => a.number - b.number))
+    this.last = (this.pages[this.pages.length - 1] ?? page).last
   }
 
   encode(page: Page): Uint8Array {
-    const row = new RowWriter(16 + 8 * page.seqs.length).varint(page.number).varint(page.n0)
+    const { number, n0, last } = page
+    const row = new RowWriter(24 + 8 * (last - n0)).varint(number).varint(n0)
     let before = 0
-    for (let i = 0; i < page.seqs.length; i++) {
-      const seq = page.seqs[i] ?? 0
-      row.varint(seq - before).word(page.hashes[i] ?? 0)
+    for (let n = n0; n <= last; n++) {
+      const seq = page.seqOf(n) ?? 0
+      row.varint(seq - before).word(page.hashOf(n))
       before = seq
     }
     return row.done()
   }
+}
 
-  /** Drops what falls out of the window. Its row is overwritten later. Numbers may jump. */
-  #dropOld(newest: number): void {
-    while ((this.pages[0]?.number ?? newest) <= newest - pagesKept) this.pages.shift()
-  }
+/** Drops what falls out of the window. Its row is overwritten later. Numbers may jump. */
+function kept(pages: readonly Page[]): readonly Page[] {
+  const newest = pages[pages.length - 1]?.number ?? 0
+  const first = pages.findIndex(({ number }) => number > newest - pagesKept)
+  return first === 0 ? pages : pages.slice(first)
 }
 
 /**

@@ -2,6 +2,7 @@ import { sometimes } from '../assert.ts'
 import { producerIdTime } from '../ids/producer-id.ts'
 import { userIdBytes, userIdFromBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { SmallMap } from '../small-map.ts'
 import type { Row } from './entity.ts'
 import { writeText } from './message-row.ts'
 import type { Write } from './outcome.ts'
@@ -47,7 +48,7 @@ class Producer {
  */
 export class Producers {
   /** Users who have very many of them only harm themselves. */
-  readonly #byUser = new Map<UserId, Map<string, Producer>>()
+  readonly #byUser = new SmallMap<UserId, SmallMap<string, Producer>>()
   /** Null: none was retired yet. */
   #floors: ProducerFloors | null = null
   #count = 0
@@ -134,7 +135,7 @@ export class Producers {
 
   #producer(uid: UserId, id: string): Producer {
     let own = this.#byUser.get(uid)
-    if (own === undefined) this.#byUser.set(uid, (own = new Map()))
+    if (own === undefined) this.#byUser.set(uid, (own = new SmallMap()))
     let producer = own.get(id)
     if (producer === undefined) {
       own.set(id, (producer = new Producer(uid, id)))

@@ -1,4 +1,5 @@
 import type { UserId } from '../ids/user-id.ts'
+import { SmallMap } from '../small-map.ts'
 import type { Row } from './entity.ts'
 import { messageFacts } from './message-row.ts'
 import { numberFromKey } from './row-bytes.ts'
@@ -27,8 +28,8 @@ interface Publish {
  * messages share a key, the later one is remembered.
  */
 export class Repeats {
-  #recent = new Map<number, Publish>()
-  #older: Map<number, Publish> | null = null
+  #recent = new SmallMap<number, Publish>()
+  #older: SmallMap<number, Publish> | null = null
   /** When the recent map began. */
   #since = 0
 
@@ -60,7 +61,7 @@ export class Repeats {
     if (this.#recent.size >= remembered || at >= this.#since + repeatMs) {
       if (this.size > 0) {
         this.#older = this.#recent
-        this.#recent = new Map()
+        this.#recent = new SmallMap()
       }
       this.#since = at
     }

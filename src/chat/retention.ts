@@ -60,13 +60,16 @@ interface StoredTimes {
   readonly choice?: Choice
 }
 
+/** Most topics have neither marks nor gaps, and share this. */
+const none: readonly never[] = []
+
 /**
  * Remembers roughly when messages were written. So what it calls old is old, even if the limit has changed since.
  */
 export class TimeMarks {
-  #marks: readonly TimeMark[] = []
+  #marks: readonly TimeMark[] = none
   /** Numbers that no message has or will have, ascending: a restore has leapt over them. */
-  #gaps: readonly Span[] = []
+  #gaps: readonly Span[] = none
   /** It stands here so that a look at an idle topic needs no other row. */
   #choice: Choice | null = null
   dirty = false

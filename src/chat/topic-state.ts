@@ -366,11 +366,11 @@ export class TopicState {
   /** Approximate bytes in memory, as measured with thousands of topics, members and producers. */
   weight(): number {
     return (
-      2_500 +
+      2_000 +
       this.#descriptionBytes +
       this.members.weight +
       this.deletions.weight +
-      this.producers.size * 1_000 +
+      this.producers.size * 600 +
       this.repeats.size * 120 +
       (this.#rare?.weight ?? 0)
     )

@@ -1,20 +1,20 @@
 import type { SessionId } from '../chat/command.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { SmallMap } from '../small-map.ts'
 import type { Attachment } from './attachment.ts'
 
 /** With more sessions it is worth its memory to know whose they are. */
 const maxUnsorted = 32
 
 /** The sessions of a node that are attached to a topic, or soon will be. */
-export class AttachedSessions extends Map<SessionId, Attachment> {
+export class AttachedSessions extends SmallMap<SessionId, Attachment> {
   /** Null while there are few. */
   #byUser: Map<UserId, Set<Attachment>> | null = null
 
-  override set(sid: SessionId, attachment: Attachment): this {
+  override set(sid: SessionId, attachment: Attachment): void {
     this.delete(sid)
     super.set(sid, attachment)
     if (this.#byUser !== null) this.#sort(attachment)
-    return this
   }
 
   override delete(sid: SessionId): boolean {

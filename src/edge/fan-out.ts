@@ -4,6 +4,7 @@ import type { DataEvent, InfoEvent, InviteEvent, PresEvent, TopicEvent } from '.
 import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import type { Entries } from '../small-map.ts'
 import type { Watcher } from '../wire/topic-messages.ts'
 import type { AttachedSessions } from './attached-sessions.ts'
 import type { Attachment } from './attachment.ts'
@@ -23,7 +24,7 @@ import type { Reader } from './render.ts'
 export interface FanOutTopic {
   readonly name: TopicName
   readonly sessions: AttachedSessions
-  readonly watchers: ReadonlyMap<UserId, Watcher>
+  readonly watchers: Entries<UserId, Watcher>
   readonly known: KnownWatchers
   readonly speakers: Map<UserId, Speaker> | null
   /** Messages are fetched at the session's own pace. `missed`: the first for which it was too slow; null after a pause or a hole. */
@@ -49,7 +50,7 @@ export class FanOut {
   readonly #topic: FanOutTopic
   readonly #name: TopicName
   readonly #sessions: AttachedSessions
-  readonly #watchers: ReadonlyMap<UserId, Watcher>
+  readonly #watchers: Entries<UserId, Watcher>
   readonly #rights: MemberRights
   readonly #deps: FanOutDeps
   /** Messages that follow each other and were not sent yet. Null: none. An empty list would grow old, and keep them after it was replaced. */

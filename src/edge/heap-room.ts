@@ -15,7 +15,7 @@ const brimShare = 0.9
 /** Only while open topics take this share of the heap. Else refusing them frees too little, and a leak would lock all users out. */
 const openShare = 0.2
 /** What an open topic takes on a node, and each session or watcher there, bytes. */
-const [topicBytes, listenerBytes] = [1_500, 400]
+export const [topicBytes, listenerBytes] = [900, 400]
 /** Below the brim, what has not helped after so long will not help. Then the node works as if it had room, and V8 ends it if it has none, ms. */
 export const giveUpAfterMs = 60_000
 /** Those with many topics are closed when a heap has been full for so long, and the others after twice that, ms. */

@@ -6,6 +6,7 @@ import { dacsOf, pres } from '../chat/turn.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { SmallMap } from '../small-map.ts'
 
 interface KnownMember {
   read: number
@@ -22,7 +23,7 @@ export class KnownMembers {
   /** When the first session came, ms by the clock of the owner, who compares it. What was before, the sessions know from their lists. */
   readonly since: number
   /** At most `maxChangedMembers`. Of others all is told after each gap. */
-  readonly #members = new Map<UserId, KnownMember>()
+  readonly #members = new SmallMap<UserId, KnownMember>()
 
   constructor(since: number) {
     this.since = since

@@ -1,5 +1,6 @@
 import type { PresEvent } from '../chat/event.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { SmallMap } from '../small-map.ts'
 
 /** What the apps of a user know of a topic's row in their list. The fields are those of MeRow. */
 interface KnownRow {
@@ -13,9 +14,9 @@ interface KnownRow {
  */
 export class KnownWatchers {
   /** Null: none, as in a topic that is only attached to. A row is null until an owner says it. */
-  #confirmed: Map<UserId, KnownRow | null> | null = null
+  #confirmed: SmallMap<UserId, KnownRow | null> | null = null
   /** Null: nobody was told anything yet, as in most topics. */
-  #latest: Map<UserId, string> | null = null
+  #latest: SmallMap<UserId, string> | null = null
 
   has(uid: UserId): boolean {
     return this.#confirmed?.has(uid) === true
@@ -24,7 +25,7 @@ export class KnownWatchers {
   /** Only the first row counts: apps fetch it when they come, and later learn only what they are told. */
   confirm(uid: UserId, read = 0, described?: number): void {
     if (this.rowOf(uid) !== null) return
-    this.#confirmed ??= new Map()
+    this.#confirmed ??= new SmallMap()
     this.#confirmed.set(uid, described === undefined ? null : { read, described })
   }
 
@@ -46,7 +47,7 @@ export class KnownWatchers {
   /** Takes note that the user is told `on` or `off`. Returns false if it is what they were told last. */
   hears(uid: UserId, what: string): boolean {
     if (this.#latest?.get(uid) === what) return false
-    this.#latest ??= new Map()
+    this.#latest ??= new SmallMap()
     this.#latest.set(uid, what)
     return true
   }

@@ -1,5 +1,6 @@
 import { J, R, effective } from '../chat/access-mode.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { SmallMap } from '../small-map.ts'
 
 /** Members whose rights are kept although they are not here. */
 const spareMembers = 1_024
@@ -21,7 +22,7 @@ export interface KnownReader {
 
 /** The rights of the members who read a topic on this node, by the latest news from its stream. */
 export class MemberRights {
-  readonly #members = new Map<UserId, Member>()
+  readonly #members = new SmallMap<UserId, Member>()
   #changes = 0
   /** True once a member was taken out. No eviction may have followed, so an unknown user may have a paused session. */
   #hasLostOne = false

@@ -6,6 +6,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Term } from '../raft/entry.ts'
+import { SmallMap } from '../small-map.ts'
 import { AttachedSessions } from './attached-sessions.ts'
 import { type Attachment, deletesMissed } from './attachment.ts'
 import { changesRights, isDeletion, maxBacklog, thinnedOut, withoutRightsOf } from './backlog.ts'
@@ -32,7 +33,7 @@ export class ProxyTopic {
   readonly partition: GroupId
   readonly sessions = new AttachedSessions()
   /** Users who have a session on `me` here and this topic in their list, as others may see them. */
-  readonly watchers = new Map<UserId, Watcher>()
+  readonly watchers = new SmallMap<UserId, Watcher>()
   readonly known = new KnownWatchers()
   /** Null unless sessions are attached to a chat or group. */
   members: KnownMembers | null = null

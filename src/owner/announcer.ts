@@ -1,5 +1,6 @@
 import type { UserId } from '../ids/user-id.ts'
 import type { Cancel, Timers } from '../ports.ts'
+import { SmallMap } from '../small-map.ts'
 
 /** What is announced as online or offline: a user, or the topic itself. */
 export type Subject = UserId | 'topic'
@@ -19,7 +20,7 @@ export class Announcer {
   readonly #timers: Timers
   readonly #audience: Audience
   /** The subjects that were last announced as online. */
-  readonly #on = new Set<Subject>()
+  readonly #on = new SmallMap<Subject, true>()
   /** Null: none yet, as in most topics. */
   #waiting: Map<Subject, Cancel> | null = null
 
@@ -50,7 +51,7 @@ export class Announcer {
 
   /** The owner before this one has announced the subject as online. */
   assume(subject: Subject): void {
-    this.#on.add(subject)
+    this.#on.set(subject, true)
   }
 
   /** The subject was never announced. */
@@ -65,7 +66,7 @@ export class Announcer {
   }
 
   get allOn(): Iterable<Subject> {
-    return this.#on
+    return this.#on.keys()
   }
 
   isAnnounced(subject: Subject): boolean {
@@ -84,7 +85,7 @@ export class Announcer {
 
   #tell(subject: Subject): void {
     const isOn = !this.#on.delete(subject)
-    if (isOn) this.#on.add(subject)
+    if (isOn) this.#on.set(subject, true)
     this.#audience.tell(subject, isOn)
   }
 }

@@ -6,6 +6,7 @@ import { kindOf, otherUser, p2pUsers } from '../ids/topic-name.ts'
 import type { TopicKind, TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Cancel, Timers } from '../ports.ts'
+import { SmallMap } from '../small-map.ts'
 import { Announcer } from './announcer.ts'
 import type { Audience, Subject } from './announcer.ts'
 import type { Grace } from './grace.ts'
@@ -54,7 +55,7 @@ export class OnlineNotices implements Audience {
   /** Members who have no P here. Of a group only those who are here: any number may have left it. */
   #muted: Set<UserId> | null = null
   /** The program of each user that others were last told. Null: of none. */
-  #agents: Map<UserId, string> | null = null
+  #agents: SmallMap<UserId, string> | null = null
   /** So many members have the group open that nobody is told who. */
   #isCrowd = false
 
@@ -233,7 +234,7 @@ export class OnlineNotices implements Audience {
 
   #noteAgent(uid: UserId, ua: string): void {
     if (ua === '') this.#agents?.delete(uid)
-    else (this.#agents ??= new Map()).set(uid, ua)
+    else (this.#agents ??= new SmallMap()).set(uid, ua)
   }
 
   #toPeerOf(uid: UserId): Partial<PresEvent> {

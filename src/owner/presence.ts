@@ -1,12 +1,13 @@
 import type { SessionId } from '../chat/command.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { SmallMap } from '../small-map.ts'
 import type { Interest, Watcher } from '../wire/topic-messages.ts'
 
 /** What one node has reported about its sessions. */
 interface Edge {
-  readonly sids: Map<SessionId, UserId>
-  readonly watchers: Map<UserId, Watching>
+  readonly sids: SmallMap<SessionId, UserId>
+  readonly watchers: SmallMap<UserId, Watching>
   /** Nobody there may read the messages, so their numbers are enough. */
   numbersOnly: boolean
 }
@@ -24,10 +25,10 @@ export interface Watching {
  * after a restart.
  */
 export class Presence {
-  readonly #edges = new Map<NodeIndex, Edge>()
+  readonly #edges = new SmallMap<NodeIndex, Edge>()
   #ghosts: ReadonlyMap<NodeIndex, Edge> = noGhosts
   /** The attached sessions of each user, over all nodes. Most have one, and a set would cost memory. */
-  readonly #sessions = new Map<UserId, SessionId | Set<SessionId>>()
+  readonly #sessions = new SmallMap<UserId, SessionId | Set<SessionId>>()
   /** Those of them who read a channel. Nobody is told when they come and go. */
   #readers: Set<UserId> | null = null
 
@@ -277,5 +278,5 @@ export class Presence {
 const noGhosts: ReadonlyMap<NodeIndex, Edge> = new Map()
 
 function newEdge(): Edge {
-  return { sids: new Map(), watchers: new Map(), numbersOnly: false }
+  return { sids: new SmallMap(), watchers: new SmallMap(), numbersOnly: false }
 }

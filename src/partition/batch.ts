@@ -4,7 +4,7 @@ import { numberFromKey } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
 import { effectBytes } from './effect.ts'
 import type { Effect } from './effect.ts'
-import type { Slot } from './entity-cache.ts'
+import { keyOf, type Slot } from './entity-cache.ts'
 import type { PartitionMemory } from './entity-memory.ts'
 import type { OwnerError } from '../errors.ts'
 import type { Evaluation, Receipt, Sink } from './evaluation.ts'
@@ -84,13 +84,16 @@ const stopEvery = 1_024
  * Appends the changed rows of an entity to `to`. Returns how many messages were removed among them.
  */
 export function takeRows(slot: Slot, to: Effect[]): number {
+  const writes = slot.entity?.takeWrites()
+  if (writes === undefined || writes.length === 0) return 0
+  const entity = keyOf(slot)
   let removed = 0
-  for (const { table, key, value } of slot.entity?.takeWrites() ?? []) {
-    to.push({ key: rowKey(slot.key, table, key), value })
-    if (table === tables.scheduled) to.push(dueRow(slot.key, key, value !== null))
+  for (const { table, key, value } of writes) {
+    to.push({ key: rowKey(entity, table, key), value })
+    if (table === tables.scheduled) to.push(dueRow(entity, key, value !== null))
     if (value !== null || table !== tables.messages) continue
     removed++
-    if (numberFromKey(key) % stopEvery === 0) to.push(stopRow(slot.key))
+    if (numberFromKey(key) % stopEvery === 0) to.push(stopRow(entity))
   }
   return removed
 }

@@ -6,7 +6,8 @@ import { entityKey } from './rows.ts'
 /** An entity in memory, or one whose rows are being read. */
 export interface Slot {
   readonly name: string
-  readonly key: Uint8Array
+  /** A letter for each byte; see {@link keyOf}. As a list of bytes it would take 250 bytes of memory, and not 40. */
+  readonly key: string
   entity: Entity | null
   /** Tasks that wait until the rows have been read, or for the next time slice. `since` is given if they are too late. */
   readonly waiting: ((since?: number) => void)[]
@@ -27,6 +28,11 @@ export interface Slot {
   isRecent: boolean
   weight: number
   readonly cache: EntityCache
+}
+
+/** The key of the entity in the store. */
+export function keyOf({ key }: Slot): Uint8Array {
+  return Buffer.from(key, 'latin1')
 }
 
 /**
@@ -65,7 +71,7 @@ export class EntityCache {
     if (slot === undefined) {
       slot = {
         name,
-        key: entityKey(name),
+        key: Buffer.from(entityKey(name)).toString('latin1'),
         entity: null,
         waiting: [],
         askedAt: 0,

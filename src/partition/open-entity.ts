@@ -7,7 +7,7 @@ import { tables } from '../chat/tables.ts'
 import { NewerFormat } from '../errors.ts'
 import type { Timers } from '../ports.ts'
 import { StoreBroken } from '../store/store.ts'
-import type { Slot } from './entity-cache.ts'
+import { keyOf, type Slot } from './entity-cache.ts'
 import type { PartitionMeters } from './meters.ts'
 import type { PartitionDeps } from './partition-deps.ts'
 import type { PartitionRows } from './partition-rows.ts'
@@ -50,7 +50,7 @@ export class EntityOpener {
       if (error instanceof StoreBroken) throw error
       if (!isWanted()) return null // its rows may be leaving this node
       // If this disk has changed the row, the node ends here, and another replica serves.
-      await this.#rows.verify(slot.key)
+      await this.#rows.verify(keyOf(slot))
       if (error instanceof NewerFormat) throw error
       this.#meters.unreadable.add()
       logger.error(
@@ -61,13 +61,15 @@ export class EntityOpener {
     }
   }
 
-  #read({ name, key }: Slot): Promise<Row[]> {
-    if (!isAuditName(name)) return this.#rows.readEntity(key, this.#deps.clock.now())
+  #read(slot: Slot): Promise<Row[]> {
+    const key = keyOf(slot)
+    if (!isAuditName(slot.name)) return this.#rows.readEntity(key, this.#deps.clock.now())
     return this.#rows.read(key, tables.entry, tables.entry + 1, { limit: 1, reverse: true })
   }
 
   /** Null also if a newer version has written one of the rows: that one must not be taken for rubbish. */
-  async #remains({ name, key }: Slot, isWanted: () => boolean): Promise<Remains | null> {
+  async #remains(slot: Slot, isWanted: () => boolean): Promise<Remains | null> {
+    const [name, key] = [slot.name, keyOf(slot)]
     const { clock, timers } = this.#deps
     const end = (reverse: boolean): Promise<Row[]> =>
       this.#rows.read(key, tables.messages, tables.messages + 1, { limit: 1, reverse })

@@ -1,0 +1,99 @@
+import { expect, test } from 'vitest'
+import type { Entity } from '../src/chat/entity.ts'
+import { Attachment } from '../src/edge/attachment.ts'
+import { listenerBytes, topicBytes } from '../src/edge/heap-room.ts'
+import type { ProxyDeps } from '../src/edge/proxy-deps.ts'
+import { ProxyTopic } from '../src/edge/proxy-topic.ts'
+import type { UserId } from '../src/ids/user-id.ts'
+import { userIdFromHalves } from '../src/ids/user-id.ts'
+import { OwnerTopic } from '../src/owner/owner-topic.ts'
+import type { OwnerTopicDeps } from '../src/owner/owner-topic.ts'
+import { anna, ben, chat, people, team } from './chat/world.ts'
+import type { World } from './chat/world.ts'
+import { liveHeap } from './session/heap.ts'
+import { quick } from './topic/proxy-world.ts'
+
+// Memory for topics limits how many users a node serves (decision 0034), and its bounds go by estimates. These tests hold the
+// estimates to what V8 takes. They count the heap of their process, so they have one of their own.
+
+/** Bytes that each of many results keeps. */
+function bytesOf(make: () => object, count = 4_000): number {
+  const kept = Array.from({ length: count }, make) // V8 compiles meanwhile
+  const before = liveHeap()
+  for (let i = 0; i < count; i++) kept.push(make())
+  return (liveHeap() - before) / (kept.length - count)
+}
+
+/** An estimate may be generous: it also stands for the names and the places in maps, which are left out here. */
+function expectAbout(bytes: number, estimate: number): void {
+  expect(bytes).toBeLessThan(estimate)
+  expect(bytes).toBeGreaterThan(estimate / 2)
+}
+
+function write(w: World, topic: string, uid: UserId, messages: number): void {
+  const plain = { kind: 'pub', hash: 0xffff_ffff, head: null, content: '1', noecho: false } as const
+  for (let n = 1; n <= messages; n++)
+    w.run(uid, topic, { ...plain, producer: `of-${uid}`, n, requestHash: n })
+}
+
+function chatOfTwo(messages: number): () => Entity {
+  const w = people()
+  for (const uid of [anna, ben]) w.run(uid, chat, { kind: 'sub' })
+  for (const uid of [anna, ben]) write(w, chat, uid, messages)
+  return () => w.reopened(chat)
+}
+
+function groupOf(members: number): () => Entity {
+  const w = people()
+  w.limits = { ...w.limits, maxSubscriberCount: members }
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  for (let i = 1; i < members; i++) {
+    const uid = userIdFromHalves(1, i)
+    w.account(uid)
+    w.run(uid, team, { kind: 'sub' })
+  }
+  return () => w.reopened(team)
+}
+
+test.each([
+  ['a chat in which nobody has written', chatOfTwo(0)],
+  ['a chat in which both have written once', chatOfTwo(1)],
+  ['a chat in which both have written ten times', chatOfTwo(10)],
+  ['a group of 20', groupOf(20)],
+])('%s takes about what it weighs', (_, open) => {
+  expectAbout(bytesOf(open), open().weight())
+})
+
+const all = 0x0f
+
+test('a chat whose two users are online takes about its price at the owner', () => {
+  const deps = { gathered() {} } as unknown as OwnerTopicDeps
+  const open = (): OwnerTopic => {
+    const topic = new OwnerTopic(chat, deps)
+    for (const [i, uid] of [anna, ben].entries()) {
+      topic.presence.watch(i + 1, [uid, 'an app'])
+      topic.knows(uid, all, false)
+      topic.watched(i + 1, [uid, 'an app'], undefined)
+    }
+    expect(topic.online(ben)).toBe(true)
+    topic.take()
+    return topic
+  }
+  expectAbout(bytesOf(open), topicBytes + 2 * listenerBytes)
+})
+
+test('so does its proxy, where one of them has it open', () => {
+  const deps = { translated: new Set() } as unknown as ProxyDeps
+  const session = { ...quick, sid: 'one', uid: anna, deliver: () => true }
+  const open = (): ProxyTopic => {
+    const proxy = new ProxyTopic(chat, 1, deps)
+    proxy.watch([anna, 'an app'])
+    proxy.watched(1, 0, [[anna, all, all, true, false]])
+    const attachment = new Attachment(session, false)
+    proxy.sessions.set(session.sid, attachment)
+    proxy.enter(attachment, 0, 0)
+    expect(attachment.live).toBe(true)
+    return proxy
+  }
+  expectAbout(bytesOf(open), topicBytes + 2 * listenerBytes)
+})
