@@ -8,6 +8,7 @@ import { measurements } from './measurements/commands.ts'
 import { agedCommand } from './measurements/aged.ts'
 import { chatsCommand } from './measurements/chats.ts'
 import { crowdCommand } from './measurements/crowd.ts'
+import { onlineCommand } from './measurements/online.ts'
 import { pushCommand } from './measurements/push.ts'
 import { lightCommand } from './measurements/light.ts'
 import { returnCommand } from './measurements/return.ts'
@@ -27,6 +28,7 @@ try {
     .command(lightCommand)
     .command(returnCommand)
     .command(crowdCommand)
+    .command(onlineCommand)
     .command(scaleCommand)
     .command(agedCommand)
     .command(peersCommand)

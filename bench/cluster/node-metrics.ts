@@ -81,6 +81,18 @@ export async function reservesAreWhole({ admins }: BenchTarget): Promise<void> {
   }
 }
 
+/** What stays in the heaps of all nodes when their garbage is collected, bytes. V8 does that at the end of a heap profile. */
+export async function liveHeapBytes({ admins }: BenchTarget): Promise<number> {
+  let bytes = 0
+  for (const admin of admins) {
+    await admin.profile('heap', 1)
+    await admin.profile('heap', 1) // only what has survived twice is old, and the gauge counts no more
+    const { body } = await adminCall(admin.address, { method: 'GET', path: '/metrics', timeoutMs })
+    bytes += valueIn(String(body), 'flotilla_heap_live_bytes')
+  }
+  return bytes
+}
+
 const causes = Object.keys(names) as (keyof Elections)[]
 
 export function electionsIn(text: string): Elections {

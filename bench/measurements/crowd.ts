@@ -77,7 +77,7 @@ async function comeBack(
 }
 
 /** Resolves when all rows have come. They follow the answer to the `{sub}`, and so may an error. */
-function listOf(session: BenchSession, chats: number): Promise<true> {
+export function listOf(session: BenchSession, chats: number): Promise<true> {
   const ask = (verb: string, rest: string) =>
     session.ask((id) => `{"${verb}":{"id":"${id}","topic":"me",${rest}}}`)
   return new Promise((resolve, reject) => {

@@ -110,7 +110,7 @@ async function inTurns(
   }
   for (const load of loads) await round(load, settings.warmup)
   for (let run = 1; run <= settings.runs; run++) {
-    for (const load of loads) {
+    for (const load of inOrderOf(run, loads)) {
       await pause(settleMs)
       const { acksPerS } = await round(load, settings.seconds)
       say(`  ${run}: ${load.name}, ${inflight} in flight: ${rounded(acksPerS, 0)} acks/s`)
@@ -130,6 +130,15 @@ async function inTurns(
       failed: all.reduce((sum, { errors }) => sum + errors, 0),
     }
   })
+}
+
+/**
+ * What LevelDB merges after one load falls into the next ones, also after a pause. So the order changes: of an even number of loads,
+ * each follows each other once in as many runs (a balanced Latin square).
+ */
+export function inOrderOf<T>(run: number, loads: readonly T[]): T[] {
+  const count = loads.length
+  return loads.map((_, i) => loads[(run + (i % 2 === 1 ? (i + 1) / 2 : count - i / 2)) % count]!)
 }
 
 async function loadsOf(

@@ -3,6 +3,7 @@ import type { BenchTarget } from '../../bench/cluster/bench-target.ts'
 import { benchFanout } from '../../bench/measurements/fanout.ts'
 import { benchIdle } from '../../bench/measurements/idle.ts'
 import { benchPublish } from '../../bench/measurements/publish.ts'
+import { inOrderOf } from '../../bench/measurements/scale.ts'
 import { fakeChat } from './fake-chat-server.ts'
 import type { FakeChat, Faults } from './fake-chat-server.ts'
 
@@ -72,4 +73,11 @@ test('idle connections stay, and memory is read', async () => {
   )
   expect(result).toMatchObject({ connections: 20, clean: true })
   expect(result.kbAfter).toBeGreaterThan(0)
+})
+
+test('in four runs each of four loads follows each other once', () => {
+  const runs = [1, 2, 3, 4].map((run) => inOrderOf(run, ['a', 'b', 'c', 'd']))
+  for (const run of runs) expect(run.toSorted()).toEqual(['a', 'b', 'c', 'd'])
+  const pairs = runs.flatMap((run) => run.slice(1).map((load, i) => run[i] + load))
+  expect(new Set(pairs).size).toBe(12)
 })
