@@ -155,11 +155,28 @@ export function queuedMessages(call: ServerInterceptingCallInterface): number {
   return (call as unknown as { readonly readQueue: readonly unknown[] }).readQueue.length
 }
 
-/** Our bounds count the bytes of an unfinished message, not its parts. Their list is private, and the same test watches it. */
+/** What the library has of the message that it is reading, or has read last. Both are views of what the socket has read. */
+interface Decoder {
+  readCompressFlag: Buffer
+  readPartialMessage: Buffer[]
+  readonly readMessageRemaining: number
+}
+
+/** The library takes every flag but 1 for this one. */
+const notCompressed = Buffer.alloc(1)
+
+/**
+ * Our bounds count the bytes of an unfinished message, not its parts, and nothing of a finished one. Their list is private. The
+ * same test watches it, and so does test/grpc/finished-messages.test.ts.
+ */
 export function keepPartsJoined(call: ServerInterceptingCallInterface): void {
-  const { decoder } = call as unknown as { readonly decoder: { readPartialMessage: Buffer[] } }
+  const { decoder } = call as unknown as { readonly decoder: Decoder }
   joinWhilePaused(streamOf(call))
-  streamOf(call).on('data', () => joinSmallParts(decoder.readPartialMessage))
+  streamOf(call).on('data', () => {
+    if (decoder.readCompressFlag[0] !== 1) decoder.readCompressFlag = notCompressed
+    if (decoder.readMessageRemaining === 0) decoder.readPartialMessage.length = 0
+    else joinSmallParts(decoder.readPartialMessage)
+  })
 }
 
 /**

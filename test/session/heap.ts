@@ -9,3 +9,10 @@ export function liveHeap(): number {
   collect()
   return process.memoryUsage().heapUsed
 }
+
+/** Bytes of buffers that are still needed. A collection frees them in the background, and the next one waits for that. */
+export function liveBuffers(): number {
+  collect()
+  collect()
+  return process.memoryUsage().arrayBuffers
+}
