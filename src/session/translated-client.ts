@@ -34,8 +34,8 @@ export interface Carrier {
   readonly outlet: Outlet
   /** True: what is written goes in WebSocket frames. */
   readonly isWebSocket: boolean
-  /** The Cookie header; undefined if there was none. */
-  readonly cookie?: string | undefined
+  /** The Cookie header; undefined if there was none, and from the login on: it may be larger than all else of an idle client. */
+  cookie?: string | undefined
   pause(): void
   resume(): void
   /** Closes it when everything that was written has left. */
@@ -143,6 +143,7 @@ export class TranslatedClient implements ClientConnection {
     answered?: Answered,
     extra?: object,
   ): void {
+    if (verb === 'login') this.#carrier.cookie = undefined
     // With the session's id, because a user's equal messages under one id count as one, also from two connections.
     const id = body.id ?? `${this.sid}-${this.#next++}`
     if (answered !== undefined) {
