@@ -3,12 +3,16 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { Row } from './entity.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Json, SessionId } from './command.ts'
+import { ownJson } from './json-memory.ts'
 import { fromJsonRow } from './row-bytes.ts'
 
 /** Devices of one user. Above: the one that has not registered for longest is forgotten. */
 export const maxDevices = 16
 /** Topics with a notice that the user has not seen. Above: the first is forgotten, and the badge counts less. */
 export const maxNoticed = 100
+/** What a device takes in memory besides its id, bytes. */
+const deviceBytes = 400
+
 /** Where a user gets notices while away: an app with a token of its push service, or a Web Push subscription. */
 export interface Device {
   /** The token, or the address of the subscription. */
@@ -112,8 +116,13 @@ export class Devices {
     return this.#devices
   }
 
+  /** Approximate bytes in memory. A character of an id may take two. */
+  get weight(): number {
+    return this.#devices.reduce((sum, { id }) => sum + deviceBytes + 2 * id.length, 0)
+  }
+
   add(device: Device): void {
-    const all = [...this.#devices.filter(({ id }) => id !== device.id), device]
+    const all = [...this.#devices.filter(({ id }) => id !== device.id), ownJson(device)]
     this.#devices = all.slice(-maxDevices)
     this.#lost.push(...all.slice(0, -maxDevices))
     this.dirty = true

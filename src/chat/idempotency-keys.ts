@@ -2,6 +2,7 @@ import { isRequestOf } from './entity-requests.ts'
 import type { EntityRequest } from './ask.ts'
 import type { Json } from './command.ts'
 import type { Entity, EntityResult, Env, Row } from './entity.ts'
+import { ownJson } from './json-memory.ts'
 import type { Outcome, Write } from './outcome.ts'
 import { draft, replies, respond } from './replies.ts'
 import { fromJsonRow, jsonRow } from './row-bytes.ts'
@@ -104,7 +105,8 @@ export class IdempotencyKeys implements Entity {
   }
 
   #set(request: KeyedRequest): void {
-    this.#known.set(request.key, request)
-    this.#dirty.add(request.key)
+    const own = ownJson(request) // names in an answer are parts of the call's address
+    this.#known.set(own.key, own)
+    this.#dirty.add(own.key)
   }
 }

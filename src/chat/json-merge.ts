@@ -1,5 +1,5 @@
 import type { Json } from './command.ts'
-import { jsonSize, maxNumbered } from './json-memory.ts'
+import { jsonSize, maxNumbered, ownJson } from './json-memory.ts'
 
 /** "Clear this value" on the wire (protocol.md 2.1). JSON null means "no change". */
 export const clearMark = '\u2421'
@@ -14,12 +14,12 @@ const maxJsonValues = 8_192
 /**
  * Merges public, private, trusted and aux (protocol.md 5.7): objects are merged at every depth,
  * arrays and scalars replace, null is ignored, and the mark clears. The result shares unchanged
- * parts with `base`, and a merged object never contains the mark as a value.
+ * parts with `base` but nothing with `change`, and a merged object never contains the mark as a value.
  */
 export function mergeJson(base: Json | undefined, change: Json | undefined): Json | undefined {
   if (change === undefined || change === null) return base
   if (change === clearMark) return undefined
-  if (!isObject(change)) return change
+  if (!isObject(change)) return ownJson(change)
   const out: { [key: string]: Json } = isObject(base) ? { ...base } : {}
   for (const key of Object.keys(change)) {
     if (key === '__proto__') continue

@@ -8,6 +8,7 @@ import type { NoteCommand } from './note-command.ts'
 import type { Env } from './entity.ts'
 import type { CallEvent, InfoEvent, TopicEvent } from './event.ts'
 import { mayHaveKey } from './head-keys.ts'
+import { ownJson } from './json-memory.ts'
 import { acceptable } from './json-merge.ts'
 import type { Member } from './member.ts'
 import { draft, replies } from './replies.ts'
@@ -73,7 +74,8 @@ export function beginCall(
 ): TopicEvent[] {
   const { mime } = JSON.parse(head ?? '{}') as { mime?: Json }
   const parties = [{ uid, sid, node }]
-  s.setCall({ seq, parties, began: env.now, content, ...(mime === undefined ? {} : { mime }) })
+  const call = { seq, parties, began: env.now, content, ...(mime === undefined ? {} : { mime }) }
+  s.setCall(ownJson(call)) // the content is a part of the request's text
   const message = { seq, from: uid, ts: env.writingTime, head, content }
   return [{ kind: 'invite', uid: otherUser(s.name, uid), message }, followCall(s, env)]
 }

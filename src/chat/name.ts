@@ -7,6 +7,7 @@ import { erasedEpoch } from './claim-request.ts'
 import type { AuthLevel } from './command.ts'
 import type { Entity, Env, Row, EntityResult } from './entity.ts'
 import type { Fact } from './fact.ts'
+import { ownJson } from './json-memory.ts'
 import type { Outcome, Write } from './outcome.ts'
 import { draft, replies, respond } from './replies.ts'
 import { fromJsonRow, jsonRow } from './row-bytes.ts'
@@ -186,7 +187,7 @@ export class Name implements Entity {
   }
 
   #set(held: Held | null): void {
-    this.#held = held
+    this.#held = ownJson(held)
     this.#dirty = true
   }
 }

@@ -348,8 +348,7 @@ export class TopicState {
       this.times.dirty = false
     }
     if (this.#callDirty) {
-      const value = this.#call === null ? null : jsonRow(this.#call)
-      writes.push({ table, key: selfKeys.call, value })
+      writes.push({ table, key: selfKeys.call, value: this.#call && jsonRow(this.#call) })
       this.#callDirty = false
     }
     this.members.takeWrites(writes, this.head.seq)
@@ -368,6 +367,7 @@ export class TopicState {
     return (
       2_000 +
       this.#descriptionBytes +
+      2 * (this.#call?.content.length ?? 0) +
       this.members.weight +
       this.deletions.weight +
       this.producers.size * 600 +

@@ -12,6 +12,7 @@ import { ProvedAddresses } from './proved-addresses.ts'
 import type { Row } from './entity.ts'
 import type { NewAccount } from './fact.ts'
 import { FirstToLeave } from './first-to-leave.ts'
+import { ownJson } from './json-memory.ts'
 import type { Write } from './outcome.ts'
 import type { Defaults } from './rights.ts'
 import { RowReader, RowWriter, fromJsonRow, jsonRow } from './row-bytes.ts'
@@ -125,7 +126,8 @@ export class UserRecord {
     }
   }
 
-  begin(account: NewAccount): void {
+  begin(said: NewAccount): void {
+    const account = ownJson(said)
     const { level, at, defacs, tags, login, externalId, files, needs } = account
     this.account = {
       state: 'ok',
@@ -211,7 +213,7 @@ export class UserRecord {
 
   /** Approximate bytes in memory. */
   get weight(): number {
-    return 2_000 + this.#accountBytes + this.list.size * 150
+    return 2_000 + this.#accountBytes + this.list.size * 150 + this.devices.weight
   }
 
   takeWrites(): Write[] {
