@@ -4,7 +4,7 @@ import { whyUnanswered } from '../../admin/admin-call.ts'
 import { ConfigRefused } from '../../config/cluster-file.ts'
 import type { NodeSeed } from '../../config/cluster-file.ts'
 import { loadCluster, noOverrides } from '../../config/config.ts'
-import type { FirstMember, SecretSource } from '../../config/config.ts'
+import type { FirstMember, ResolvedCluster, SecretSource } from '../../config/config.ts'
 import { withCure } from '../../config/machine-cure.ts'
 import { currentSecrets } from '../../config/secret-versions.ts'
 import { accessKeys, readSecret } from '../../config/secrets.ts'
@@ -115,6 +115,11 @@ function memberListIn(folder: string): MemberList[] {
   }
 }
 
+/** The others may be of a cluster that was lost, whose backup this one is to get. */
+function newestMemberList(folders: readonly string[]): MemberList | undefined {
+  return folders.flatMap(memberListIn).toSorted((a, b) => b.writtenMs - a.writtenMs)[0]
+}
+
 /**
  * Says so if the newest list of members here lacks this founder, and no member has taken its address. It stays in the file
  * for ever. Whoever has its address now is not even asked for facts: they could name another address to which the token would go.
@@ -126,11 +131,26 @@ function whyRemoved(
 ): string | undefined {
   const index = founders.indexOf(node) + 1
   if (index === 0) return undefined
-  // The others may be of a cluster that was lost, whose backup this one is to get.
-  const [newest] = folders.flatMap(memberListIn).toSorted((a, b) => b.writtenMs - a.writtenMs)
+  const newest = newestMemberList(folders)
   if (newest === undefined) return undefined
   if (newest.members.some((it) => it.index === index || it.peer === node.peer)) return undefined
   return `not asked, because ${newest.file} says that ${node.name} was removed. If that folder is of an earlier cluster, move it away or say --admin`
+}
+
+/**
+ * The nodes with an address of this kind that may get a password or an app key: the founders that were not removed.
+ * If none is left, the members that have joined beside them.
+ */
+export function nodesServing(
+  kind: 'client' | 'api',
+  { cluster, nodes }: ResolvedCluster,
+): NodeSeed[] {
+  const joined = joinedBeside(nodes, cluster.name)
+  const folders = [...nodes, ...joined].map(({ data }) => data)
+  const left = nodes.filter((it) => it[kind] && whyRemoved(it, nodes, folders) === undefined)
+  if (left.length > 0) return left
+  const members = newestMemberList(folders)?.members ?? []
+  return joined.filter((it) => it[kind] && members.some(({ peer }) => peer === it.peer))
 }
 
 /**

@@ -11,7 +11,7 @@ import { TerminalChat } from '../chat/conversation.ts'
 import { StreamTerminal, type Terminal } from '../chat/terminal.ts'
 import { caOption, clientTargetOf, trusting } from '../cluster/client-target.ts'
 import type { ClientTarget } from '../cluster/client-target.ts'
-import { clusterFileOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
+import { clusterFileOf, nodesServing, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { harmless } from '../harmless.ts'
 
@@ -190,10 +190,16 @@ function targetOf(argv: ChatArguments): ClientTarget & { apiKey: string } {
     const addresses = argv.ca === undefined ? argv.node : argv.node.map(encrypted)
     return { addresses, ...own, apiKey: given ?? stockApiKey }
   }
-  const known = loadCluster(clusterFileOf(argv, '--node'), noOverrides)
+  const file = clusterFileOf(argv, '--node')
+  const known = loadCluster(file, noOverrides)
+  const nodes = nodesServing('client', known)
+  if (nodes.length === 0) {
+    const says = `all nodes of ${file} were removed. Name a member: --node HOST:PORT --api-key KEY`
+    throw new CommandFailed('unreachable', says)
+  }
   const { cluster } = known
   const { apiKey } = lastingKeys(readSecret(cluster.secret), cluster.name, cluster.profile)
-  return { ...clientTargetOf(known), ...own, apiKey: given ?? apiKey }
+  return { ...clientTargetOf({ ...known, nodes }), ...own, apiKey: given ?? apiKey }
 }
 
 function encrypted(address: string): string {

@@ -14,7 +14,7 @@ import { makeFolder } from '../../store/make-folder.ts'
 import { syncName } from '../../store/sync-path.ts'
 import { examinePort } from '../cluster/client-port.ts'
 import { caOption, clientTargetOf, trusting } from '../cluster/client-target.ts'
-import { clusterFileOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
+import { clusterFileOf, nodesServing, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
@@ -271,7 +271,7 @@ function sayLeftOut(leftOut: ReadonlyMap<string, number>): void {
 
 type ApiTarget = Omit<ApiPlace, 'key'> & { readonly maxMembers?: number }
 
-/** The nodes that serve the API, as the cluster file names them. */
+/** The members that serve the API, as the files of this machine name them. */
 async function apiOf({ api, ca, ...where }: Bringing): Promise<ApiTarget> {
   const own = ca === undefined ? undefined : trusting(ca)
   if (api !== undefined) return await namedApi(api, own)
@@ -280,14 +280,15 @@ async function apiOf({ api, ca, ...where }: Bringing): Promise<ApiTarget> {
   }
   const file = clusterFileOf(where, '--admin')
   const cluster = loadCluster(file, noOverrides)
-  const addresses = cluster.nodes.flatMap(({ api }) => api ?? [])
+  const nodes = nodesServing('api', cluster)
+  const addresses = nodes.flatMap(({ api }) => api ?? [])
   if (addresses.length === 0) {
     throw new CommandFailed(
       'config',
-      `no node of ${file} serves the API. Give one an "api" address there (docs/api.md), and start it again`,
+      `no node of ${file} that is still a member serves the API. Give one an "api" address there (docs/api.md), and start it again; or name a node that has joined: --api HOST:PORT`,
     )
   }
-  const { secureContext, serverName } = clientTargetOf(cluster)
+  const { secureContext, serverName } = clientTargetOf({ ...cluster, nodes })
   const maxMembers = cluster.options['max-subscriber-count']
   return { addresses, secureContext: own ?? secureContext, serverName, maxMembers }
 }
