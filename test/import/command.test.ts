@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -76,6 +76,22 @@ test('a run that fails tells what it has left out', async () => {
   const message = expect.stringMatching(/no node.*flotilla doctor/)
   await expect(done).rejects.toMatchObject({ exit: 'unreachable', message })
   expect(said).toContain(leftOut)
+})
+
+test.each([
+  [{}, []],
+  [{ 'keep-messages-s': 86_400 }, ['keep-messages-s is 86400']],
+  [{ 'keep-messages-per-topic': 50 }, ['keep-messages-per-topic is 50']],
+])('with the options %o, a run warns that history is removed: %o', async (options, warnings) => {
+  const [peer, client, admin, api] = [1, 2, 3, 4].map((port) => `127.0.0.1:${port}`)
+  const nodes = [{ name: 'n1', peer, client, admin, api, data: 'n1' }]
+  const config = join(folder, 'cluster.json')
+  const cluster = { name: 'c', secretFile: 'secret' }
+  writeFileSync(config, JSON.stringify({ cluster, nodes, options }))
+  vi.spyOn(ApiCalls.prototype, 'call').mockRejectedValue(new Error('no node'))
+  const { said, done } = run('trimmed', { api: undefined, config })
+  await expect(done).rejects.toThrow('no node')
+  expect(said.flatMap((it) => /^keep-\S+ is \d+/.exec(it) ?? [])).toEqual(warnings)
 })
 
 test('an API with TLS is reached, or the cure is named at once', async () => {

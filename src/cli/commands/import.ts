@@ -5,6 +5,7 @@ import type { SecureContext } from 'node:tls'
 import type { CommandModule } from 'yargs'
 import { isAddress } from '../../config/address.ts'
 import { loadCluster, noOverrides } from '../../config/config.ts'
+import type { ResolvedCluster } from '../../config/config.ts'
 import { writeDurably } from '../../config/durable-file.ts'
 import type { ApiCalls, ApiPlace } from '../../import/api-calls.ts'
 import type { ImportReport } from '../../import/importer.ts'
@@ -289,8 +290,19 @@ async function apiOf({ api, ca, ...where }: Bringing): Promise<ApiTarget> {
     )
   }
   const { secureContext, serverName } = clientTargetOf({ ...cluster, nodes })
+  warnOfTrimming(cluster.options)
   const maxMembers = cluster.options['max-subscriber-count']
   return { addresses, secureContext: own ?? secureContext, serverName, maxMembers }
+}
+
+/** The cluster takes every message, and drops the old ones without a word. */
+function warnOfTrimming(options: ResolvedCluster['options']): void {
+  for (const name of ['keep-messages-s', 'keep-messages-per-topic'] as const) {
+    if (options[name] === 0) continue
+    say(
+      `${name} is ${options[name]}. Messages beyond that count as brought, but the cluster removes them, and no later run brings them again. If you need them, keep the archive`,
+    )
+  }
 }
 
 /** Who says whom to trust wants TLS. */
