@@ -7,7 +7,7 @@ import { backupTime, futureText, isInFuture } from './manifest.ts'
 const lookEveryMs = 60_000
 
 const ofAnother =
-  'the newest backup is of another cluster. If this one was restored from it, take one now: flotilla backup create PLACE. Otherwise give each a place of its own'
+  'the newest backup is of another cluster. If this one was restored from it and has its cluster file and secret, take one now: flotilla backup create PLACE. Otherwise give each a place of its own'
 const vanished =
   'the backups that were in the place are gone. Is it mounted? If they were removed on purpose, take the first new one by hand: flotilla backup create PLACE'
 const silent =

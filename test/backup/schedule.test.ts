@@ -150,7 +150,7 @@ test('the backup of another cluster is none of this one, and the next is not due
   cluster.isOfAnother = true
   await cluster.pass(23)
   expect(cluster.by).toEqual([])
-  const failure = expect.stringContaining('another cluster')
+  const failure = expect.stringMatching(/another cluster.* has its cluster file and secret/)
   for (const node of cluster.nodes) expect(node.facts()).toMatchObject({ newestAt: null, failure })
   await cluster.pass(2)
   expect(cluster.nodes[1]!.facts()).toMatchObject({ newestAt: expect.any(Number), failure: '' })
