@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
@@ -21,6 +21,7 @@ import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
 import { ClusterChange } from '../../src/cli/cluster/change-cluster.ts'
 import { joinCommand } from '../../src/cli/commands/token.ts'
 import { program } from '../../src/cli/program.ts'
+import { membershipFile } from '../../src/config/membership.ts'
 import type { NodeIndex } from '../../src/ids/node-index.ts'
 import { fakeFacts, idleAdministration } from '../admin/fake-facts.ts'
 
@@ -169,6 +170,21 @@ test('every command that asks all nodes also asks those that joined later', asyn
       ['n3', undefined, 0],
     ])
   }
+})
+
+test('nobody is told to start a node whose folder is left from the cluster before a restore', async () => {
+  const folder = join(dir, 'old')
+  mkdirSync(folder)
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const self = { name: 'old', admin: '127.0.0.1:1' }
+  const cluster = { name: 'c', profile: 'production' }
+  const membership = { format: 1, clusterId: '', index: 4, cluster, self, members: [] }
+  writeFileSync(join(folder, membershipFile), JSON.stringify(membership))
+  const [door] = doors()
+
+  await expect(json('status', ...door!)).rejects.toThrow('not ready: old')
+  expect(JSON.parse(out).nodes.at(-1).reasons.at(-1)).toContain('do not start it')
+  await expect(json('purge', '--node', 'old', ...door!)).rejects.toThrow('do not start it')
 })
 
 test('clock tells of a time in doubt at a node that only the others reach', async () => {

@@ -18,6 +18,10 @@ export interface KnownMember {
   readonly report: MemberReport | null
 }
 
+/** Of a node that only a file or folder of this machine names. To start one from before a restore would make two clusters. */
+export const unknownToCluster =
+  'the cluster does not know it. If its data folder is left from an earlier cluster, do not start it: move that folder away from the others'
+
 /** What a member said when it was asked. */
 export interface MemberAnswer<T> extends KnownMember {
   readonly answer: NodeAnswer<T>

@@ -5,7 +5,7 @@ import { AdminUnanswered } from '../cluster/admin-client.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
 import { findCluster, reasonOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
-import { allMembers, askForNodes } from '../cluster/members.ts'
+import { allMembers, askForNodes, unknownToCluster } from '../cluster/members.ts'
 import type { KnownMember } from '../cluster/members.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { print, printJson, ProgressLine, say } from '../output.ts'
@@ -121,6 +121,8 @@ async function reach({ name, admins, vitals, report }: KnownMember): Promise<Rea
       reason = reasonOf(error)
     }
   }
+  if (vitals === null && report === null)
+    return `${name} does not answer (${reason}), and ${unknownToCluster}`
   return vitals === null
     ? `${name} does not answer (${reason}). Start it, or purge each of the others: flotilla purge --node NAME. Then ${name} may need snapshots when it is back`
     : `only the other nodes reach ${name} (${reason}). Purge each node on its machine: flotilla purge --node ${name} --admin HOST:PORT`

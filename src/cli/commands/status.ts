@@ -4,7 +4,7 @@ import type { Vitals } from '../../admin/vitals.ts'
 import { restoreCure } from '../../backup/restorer.ts'
 import { findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
-import { askMembers } from '../cluster/members.ts'
+import { askMembers, unknownToCluster } from '../cluster/members.ts'
 import type { MemberAnswer } from '../cluster/members.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { harmless } from '../harmless.ts'
@@ -59,6 +59,7 @@ function reportOf({
   name,
   admins,
   vitals,
+  report,
   answer,
 }: MemberAnswer<{ readiness: Readiness; status: NodeStatus; admin: string }>): NodeReport {
   if ('value' in answer) {
@@ -66,7 +67,10 @@ function reportOf({
     return { name, admin, ...readiness, status }
   }
   const admin = admins[0]?.address ?? null
-  if (vitals === null) return { name, admin, ready: false, reasons: [answer.error], status: null }
+  if (vitals === null) {
+    const reasons = report === null ? [answer.error, unknownToCluster] : [answer.error]
+    return { name, admin, ready: false, reasons, status: null }
+  }
   const { ready, reasons } = vitals
   return { name, admin, ready, reasons, status: null, vitals }
 }
