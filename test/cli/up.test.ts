@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -226,3 +226,22 @@ test('a log that somebody has removed is no reason for up to end', async () => {
   const { nodes } = await LocalCluster.open(options, { nodeReady() {}, nodeDied() {} })
   expect(nodes[0]!.logTail(3)).toMatch(/no such file.*n1\.log/)
 })
+
+test(
+  'a node that was removed before the secret changed keeps no later start from being ready',
+  { timeout: 90_000 },
+  async () => {
+    const flotilla = (...words: string[]) =>
+      execFileSync(process.execPath, [program, ...words, '--dir', dir], { stdio: 'pipe' })
+    const first = up()
+    await first.ready
+    flotilla('nodes', 'remove', 'n2')
+    flotilla('secret', 'rotate')
+    first.child.kill('SIGTERM')
+    await first.ended
+
+    const second = up()
+    expect((await second.ready).nodes.map(({ name }) => name)).toEqual(['n1', 'n3'])
+    expect(second.err()).toContain('n2 was removed from the cluster')
+  },
+)

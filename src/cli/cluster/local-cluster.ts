@@ -12,6 +12,8 @@ export interface ClusterListener {
   nodeReady(node: NodeProcess, ms: number): void
   /** A node ended although nobody had asked it to. `wasKilled`: from outside, so that its log does not say why. */
   nodeDied(node: NodeProcess, how: string, wasKilled: boolean): void
+  /** A node is ended, because the cluster has removed it. */
+  nodeRemoved?(node: NodeProcess): void
 }
 
 const readyTimeoutMs = 60_000
@@ -62,6 +64,7 @@ export class LocalCluster {
   async start(): Promise<void> {
     await refuseBusy(this.folder)
     const began = performance.now()
+    const removed = new Set<NodeProcess>()
     for (const node of this.nodes) this.startNode(node)
     await Promise.all(
       this.nodes.map(async (node) => {
@@ -69,12 +72,28 @@ export class LocalCluster {
           await this.#ready(node)
         } catch (error) {
           // This node was removed from the cluster. The others go on.
+          if (removed.has(node)) return
           if (!node.alive && (await node.exit).code === exitCodes.expelled.code) return
           throw error
         }
         this.#listener.nodeReady(node, performance.now() - began)
+        for (const other of await this.#knownAsRemoved(node)) {
+          if (removed.has(other) || !other.alive) continue
+          removed.add(other)
+          this.#listener.nodeRemoved?.(other)
+          await this.kill(other)
+        }
       }),
     )
+  }
+
+  /** The nodes that `teller` knows as removed. After a change of the secret they cannot hear it, and would never be ready. */
+  async #knownAsRemoved(teller: NodeProcess): Promise<NodeProcess[]> {
+    const members = (await teller.admin.status().catch(() => undefined))?.members ?? []
+    return this.nodes.filter(({ seed }) => {
+      const same = members.filter(({ name, peer }) => name === seed.name && peer === seed.peer)
+      return same.length > 0 && same.every(({ state }) => state === 'gone')
+    })
   }
 
   /** A node may have to read a large store first, and its next start would take as long. The others may need it for a majority. */

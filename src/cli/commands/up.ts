@@ -95,6 +95,7 @@ export const upCommand: CommandModule<object, UpArguments> = {
 
 const teller: ClusterListener = {
   nodeReady: (node, ms) => say(`  ${node.seed.name} is ready (${(ms / 1000).toFixed(1)} s)`),
+  nodeRemoved: (node) => say(`  ${node.seed.name} was removed from the cluster, and is left out`),
   nodeDied: (node, how, wasKilled) => {
     const [name, log] = [node.seed.name, relative('', node.logFile)]
     if (wasKilled)
