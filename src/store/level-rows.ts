@@ -11,7 +11,7 @@ interface LevelIterator {
 }
 
 /** `level` would refuse to read with a snapshot that is closed. It asks these two methods. */
-const alwaysOpen = { ref: { value: () => {} }, unref: { value: () => {} } }
+const alwaysOpen = { ref() {}, unref() {} }
 
 /**
  * An iterator of LevelDB. It sees the rows of the moment in which it was opened, and keeps their files until it is closed.
@@ -38,12 +38,12 @@ export class LevelRows {
     db: PlainLevel,
     all: All,
   ): { -readonly [At in keyof All]: LevelRows } {
-    const moment = db.snapshot()
+    const snapshot = Object.assign(db.snapshot(), alwaysOpen)
     try {
-      const snapshot = Object.create(moment, alwaysOpen) as typeof moment
       return all.map((options) => new LevelRows(db, { ...options, snapshot })) as never
     } finally {
-      void moment.close() // at once, because nobody reads it
+      void snapshot.close() // at once, because nobody reads it
+      dropNativePart(snapshot)
     }
   }
 
@@ -69,7 +69,18 @@ export class LevelRows {
     }
   }
 
-  close(): Promise<void> {
-    return this.#iterator.close()
+  async close(): Promise<void> {
+    await this.#iterator.close()
+    dropNativePart(this.#iterator)
   }
+}
+
+/**
+ * The binding frees a closed iterator, with the last rows that it has read, only when V8 collects its native part. If that has
+ * become old with its object, it waits for a collection of all garbage, and holds that up (decision 0035).
+ * The field is private: test/closed-reads.test.ts watches it.
+ */
+function dropNativePart(closed: object): void {
+  for (const field of Object.getOwnPropertySymbols(closed))
+    if (field.description === 'context') Reflect.set(closed, field, null)
 }

@@ -25,6 +25,9 @@ interface NativeBatch {
  */
 const keptBatchBytes = 16 * 1024 * 1024
 
+/** An iterator, snapshot or batch, which must be closed before its database. */
+type Resource = Parameters<Level['attachResource']>[0]
+
 /** Methods of LevelDB itself. `level` has types only for what browsers have, too. */
 interface Underneath {
   _chainedBatch(): NativeBatch
@@ -49,6 +52,28 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
    * record that it could not append, and drops them when it is opened next (its pull request 578). So such a write must fail, too.
    */
   #synced: Promise<void> = Promise.resolve()
+  /** Those that are open, in no order. */
+  readonly #resources: Resource[] = []
+  /** Stands for all of them in the `Set` of `level`. */
+  readonly #allResources = {
+    close: async () => void (await Promise.all([...this.#resources].map((it) => it.close()))),
+  } as Resource
+
+  /**
+   * `level` would keep each in a `Set`. One that is always added to and deleted from makes all that it ever held old in V8's heap:
+   * 1.5 kB for each read (decision 0035).
+   */
+  override attachResource(resource: Resource): void {
+    this.#resources.push(resource)
+    super.attachResource(this.#allResources) // a `close` has taken it out
+  }
+
+  override detachResource(resource: Resource): void {
+    const at = this.#resources.lastIndexOf(resource)
+    if (at < 0) return
+    const last = this.#resources.pop() as Resource
+    if (last !== resource) this.#resources[at] = last
+  }
 
   /**
    * Writes a batch whose keys and values are bytes already. abstract-level would copy, check and

@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
 setFlagsFromString('--expose-gc')
-const collect = runInNewContext('gc') as () => void
+const collect = runInNewContext('gc') as (options?: { type: 'minor' }) => void
 
 /** Bytes of the heap that are still needed. */
 export function liveHeap(): number {
@@ -15,4 +15,10 @@ export function liveBuffers(): number {
   collect()
   collect()
   return process.memoryUsage().arrayBuffers
+}
+
+/** Collects young garbage. What is young and still needed is old afterwards. */
+export function collectYoung(): void {
+  collect({ type: 'minor' })
+  collect({ type: 'minor' })
 }
