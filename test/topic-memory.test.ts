@@ -17,7 +17,7 @@ import { quick } from './topic/proxy-world.ts'
 // estimates to what V8 takes. They count the heap of their process, so they have one of their own.
 
 /** Bytes that each of many results keeps. */
-function bytesOf(make: () => object, count = 4_000): number {
+function bytesOf(make: () => object, count = 1_000): number {
   const kept = Array.from({ length: count }, make) // V8 compiles meanwhile
   const before = liveHeap()
   for (let i = 0; i < count; i++) kept.push(make())
@@ -32,8 +32,10 @@ function expectAbout(bytes: number, estimate: number): void {
 
 function write(w: World, topic: string, uid: UserId, messages: number): void {
   const plain = { kind: 'pub', hash: 0xffff_ffff, head: null, content: '1', noecho: false } as const
-  for (let n = 1; n <= messages; n++)
-    w.run(uid, topic, { ...plain, producer: `of-${uid}`, n, requestHash: n })
+  for (let n = 1; n <= messages; n++) {
+    const repeatable = n > messages - 10 ? { requestHash: n + Number(uid === ben) * 1_000 } : {}
+    w.run(uid, topic, { ...plain, producer: `of-${uid}`, n, ...repeatable })
+  }
 }
 
 function chatOfTwo(messages: number): () => Entity {
@@ -59,6 +61,7 @@ test.each([
   ['a chat in which nobody has written', chatOfTwo(0)],
   ['a chat in which both have written once', chatOfTwo(1)],
   ['a chat in which both have written ten times', chatOfTwo(10)],
+  ['a chat in which both have written 300 times', chatOfTwo(300)],
   ['a group of 20', groupOf(20)],
 ])('%s takes about what it weighs', (_, open) => {
   expectAbout(bytesOf(open), open().weight())
@@ -96,4 +99,16 @@ test('so does its proxy, where one of them has it open', () => {
     return proxy
   }
   expectAbout(bytesOf(open), topicBytes + 2 * listenerBytes)
+})
+
+test('producers weigh the same when they are read anew, and nothing when they have ended', () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  const before = w.entity(team).weight()
+  const plain = { kind: 'pub', hash: 1, head: null, content: '1', noecho: false } as const
+  for (let n = 1; n <= 400; n += 3) w.run(anna, team, { ...plain, producer: 'p', n, alone: true })
+  expect(w.entity(team).weight()).toBeGreaterThan(before + 5_000)
+  expect(w.reopened(team).weight()).toBe(w.entity(team).weight())
+  w.ask(team, { kind: 'producer-end', uid: anna, producer: 'p' })
+  expect(w.entity(team).weight()).toBe(before)
 })

@@ -70,6 +70,11 @@ export class ProducerWindow {
     return page?.seqOf(page.last) ?? 0
   }
 
+  /** Approximate bytes in memory, with those of its producer. */
+  get weight(): number {
+    return 400 + 28 * (this.last + 1 - (this.pages[0]?.n0 ?? 1))
+  }
+
   /** Its rows are among the first so many slots. */
   get slots(): number {
     return Math.min(pageSlots, Math.floor(this.last / pageEntries) + 1)

@@ -52,6 +52,7 @@ export class Producers {
   /** Null: none was retired yet. */
   #floors: ProducerFloors | null = null
   #count = 0
+  #weight = 0
   readonly #dirty: Producer[] = []
   #gone: Uint8Array[] = []
 
@@ -65,13 +66,21 @@ export class Producers {
         continue
       }
       const id = decoder.decode(key.subarray(userBytes, key.length - 1))
-      all.#producer(uid, id).window.restore(value)
+      const { window } = all.#producer(uid, id)
+      all.#weight -= window.weight
+      window.restore(value)
+      all.#weight += window.weight
     }
     return all
   }
 
   get size(): number {
     return this.#count
+  }
+
+  /** Approximate bytes in memory. */
+  get weight(): number {
+    return this.#weight
   }
 
   /**
@@ -90,7 +99,9 @@ export class Producers {
 
   add(uid: UserId, id: string, n: number, seq: number, hash: number, now: number): void {
     const producer = this.#producer(uid, id)
+    const before = producer.window.weight
     producer.window.add(n, seq, hash)
+    this.#weight += producer.window.weight - before
     if (!producer.dirty) {
       producer.dirty = true
       this.#dirty.push(producer)
@@ -140,6 +151,7 @@ export class Producers {
     if (producer === undefined) {
       own.set(id, (producer = new Producer(uid, id)))
       this.#count++
+      this.#weight += producer.window.weight
     }
     return producer
   }
@@ -172,6 +184,7 @@ export class Producers {
     own?.delete(producer.id)
     if (own?.size === 0) this.#byUser.delete(producer.uid)
     this.#count--
+    this.#weight -= producer.window.weight
     for (let slot = 0; slot < producer.window.slots; slot++) this.#gone.push(producer.key(slot))
     if (producer.dirty) this.#dirty.splice(this.#dirty.indexOf(producer), 1)
   }

@@ -370,7 +370,7 @@ export class TopicState {
       2 * (this.#call?.content.length ?? 0) +
       this.members.weight +
       this.deletions.weight +
-      this.producers.size * 600 +
+      this.producers.weight +
       this.repeats.size * 120 +
       (this.#rare?.weight ?? 0)
     )

@@ -41,6 +41,8 @@ let asked = 0
 let fate: 'member' | 'removed' | 'ended' = 'member'
 /** Whether all nodes have lost their data, and with it the list of members. */
 let isForgotten = false
+/** Whether each node is linked to no other. */
+let isAlone = false
 /** What differs if another node than n2 has its address on this machine. */
 let stranger: { node?: Partial<NodeStatus['node']>; cluster?: NodeStatus['cluster'] } = {}
 
@@ -74,7 +76,7 @@ async function open(name: string, i: number, listen = '127.0.0.1:0'): Promise<Ad
         peer: '',
         client: nodes[at]!.address,
         state: 'voter',
-        up: true,
+        up: !isAlone || at === i,
         bootId: status.node.bootId,
         rttMs: 1,
       }))
@@ -185,6 +187,17 @@ test('nobody is told to start a node whose folder is left from the cluster befor
   await expect(json('status', ...door!)).rejects.toThrow('not ready: old')
   expect(JSON.parse(out).nodes.at(-1).reasons.at(-1)).toContain('do not start it')
   await expect(json('purge', '--node', 'old', ...door!)).rejects.toThrow('do not start it')
+
+  // A node that waits to be refilled knows nobody, and one of a minority may have missed who has joined.
+  onTestFinished(() => void (isForgotten = isAlone = false))
+  for ([isForgotten, isAlone] of [
+    [true, false],
+    [false, true],
+  ] as const) {
+    await expect(json('purge', '--node', 'old', ...door!)).rejects.toThrow('Start it')
+    await expect(json('status', ...door!)).rejects.toThrow('not ready: old')
+    expect(out).not.toContain('do not start it')
+  }
 })
 
 test('clock tells of a time in doubt at a node that only the others reach', async () => {

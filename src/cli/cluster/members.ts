@@ -16,9 +16,11 @@ export interface KnownMember {
   readonly vitals: Vitals | null
   /** What another node knows of it. Null: the cluster does not have it as a member yet. */
   readonly report: MemberReport | null
+  /** Only a file or folder of this machine names it, says a node that reaches a majority. Others may have lost or missed members. */
+  readonly isUnknown: boolean
 }
 
-/** Of a node that only a file or folder of this machine names. To start one from before a restore would make two clusters. */
+/** Of a node that `isUnknown`. To start one from before a restore would make two clusters. */
 export const unknownToCluster =
   'the cluster does not know it. If its data folder is left from an earlier cluster, do not start it: move that folder away from the others'
 
@@ -57,13 +59,17 @@ export async function allMembers(known: readonly KnownNode[]): Promise<KnownMemb
   const starting = named.filter(
     ({ name }) => !nodes.some((node) => node.name === name) && !isGone(name),
   )
+  const voters = members.filter(({ state }) => state === 'voter')
+  const isCurrent = isMajority(voters.filter(({ up }) => up).length, voters.length)
   return [...nodes, ...starting.map(({ name }) => ({ name, vitals: null }))].map(
     ({ name, vitals }) => {
       const own = named.flatMap((it) => (it.name === name ? [it.admin] : []))
       const said = vitals?.admin
       const isNews = said !== undefined && own.every(({ address }) => address !== said)
       const admins = isNews ? [...own, known[0]!.admin.at(said)] : own
-      return { name, vitals, admins, report: reportOf(name) }
+      const isUnknown =
+        isCurrent && reportOf(name) === null && starting.some((it) => it.name === name)
+      return { name, vitals, admins, report: reportOf(name), isUnknown }
     },
   )
 }

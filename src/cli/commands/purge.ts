@@ -109,7 +109,8 @@ async function reachAll(known: readonly KnownNode[], only?: string): Promise<Rea
 }
 
 /** A text says why it cannot be reached. An address may be 127.0.0.1 of another machine, and here another node may have it. */
-async function reach({ name, admins, vitals, report }: KnownMember): Promise<Reached | string> {
+async function reach(member: KnownMember): Promise<Reached | string> {
+  const { name, admins, vitals, report } = member
   let reason = 'no address is known'
   for (const admin of admins) {
     try {
@@ -121,8 +122,7 @@ async function reach({ name, admins, vitals, report }: KnownMember): Promise<Rea
       reason = reasonOf(error)
     }
   }
-  if (vitals === null && report === null)
-    return `${name} does not answer (${reason}), and ${unknownToCluster}`
+  if (member.isUnknown) return `${name} does not answer (${reason}), and ${unknownToCluster}`
   return vitals === null
     ? `${name} does not answer (${reason}). Start it, or purge each of the others: flotilla purge --node NAME. Then ${name} may need snapshots when it is back`
     : `only the other nodes reach ${name} (${reason}). Purge each node on its machine: flotilla purge --node ${name} --admin HOST:PORT`

@@ -59,7 +59,7 @@ function reportOf({
   name,
   admins,
   vitals,
-  report,
+  isUnknown,
   answer,
 }: MemberAnswer<{ readiness: Readiness; status: NodeStatus; admin: string }>): NodeReport {
   if ('value' in answer) {
@@ -68,7 +68,7 @@ function reportOf({
   }
   const admin = admins[0]?.address ?? null
   if (vitals === null) {
-    const reasons = report === null ? [answer.error, unknownToCluster] : [answer.error]
+    const reasons = isUnknown ? [answer.error, unknownToCluster] : [answer.error]
     return { name, admin, ready: false, reasons, status: null }
   }
   const { ready, reasons } = vitals
