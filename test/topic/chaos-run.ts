@@ -97,6 +97,7 @@ export class ChaosRun {
     const { kill, cut, reset, elect, stall, transfer } = faults
     const chosen = [kill, cut, reset, reset, elect, stall, transfer]
     for (let burst = 0; burst < 6; burst++) {
+      world.isNarrow = true
       for (let move = 0; move < 20; move++) {
         this.act(dice)
         if (dice.chance(15)) dice.pick(chosen)!(this, dice)

@@ -61,6 +61,8 @@ export class ChaosWorld {
   starts = 0
   /** Of the nodes that start from now on. */
   bounds = ampleBounds
+  /** A fault like the others: nobody can have many large pages within a second while it lasts. */
+  isNarrow = true
   readonly #dice: Dice
 
   constructor(count: number, dice: Dice, limits = chatLimits) {
@@ -145,6 +147,7 @@ export class ChaosWorld {
   }
 
   async endFaults(): Promise<void> {
+    this.isNarrow = false
     this.links.cut.clear()
     this.links.calm = true
     for (const group of this.groups) {
@@ -195,7 +198,10 @@ export class ChaosNode implements LinkEnd {
     // Large pages seem to be under way for long, so others wait for them.
     const narrow: Link = {
       leastRttMs: 1,
-      whenArrived: (then) => (timers.after(index * 100, () => then(true)), true),
+      whenArrived: (then) => (
+        timers.after(world.isNarrow ? index * 100 : 1, () => then(true)),
+        true
+      ),
     }
     this.topics = new TopicLayer({
       self: index,
