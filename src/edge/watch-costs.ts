@@ -9,7 +9,7 @@ import type { WorkDebts } from './work-debts.ts'
 
 /** So many topics of a user are always watched. Strangers would need hundreds of accounts to make a list longer. */
 export const uncountedTopics = maxInvited + 512
-/** What a watch takes on the user's node if nobody else there has the topic, bytes. */
+/** What a watch counts on the user's node, bytes. It takes about half of that if nobody else there has the topic. */
 export const watchBytes = 2_000
 /** Enough for a phone with 2,000 chats that loses its connection every 4 s. On a busy node, such a debt could take minutes to pay. */
 const advance = { maxMs: 1_000, forgottenPerS: 50, maxPayers: 16_384 }
