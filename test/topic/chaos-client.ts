@@ -82,6 +82,8 @@ export class ChaosClient implements Principal, Subscriber {
   asChan = false
   readonly #world: ChaosWorld
   readonly #oracle: Oracle
+  /** Keys of `marks`. A node at which nobody stayed has forgotten what it told, so after a gap it may tell these once more. */
+  readonly #ofEarlierStays = new Set<string>()
   readonly #topics = new Map<string, TopicName>()
   /** Requests behind a barrier, as in the queue of a real session (session/request-queue.ts). */
   readonly #waiting: (() => void)[] = []
@@ -328,7 +330,8 @@ export class ChaosClient implements Principal, Subscriber {
     const said = info.src ?? info.topic
     const topic = this.#topics.get(said) ?? said // of a group on `me`, to which it never went
     if (this.#oracle.leavers.has(`${info.from} ${topic}`)) return
-    if (info.seq <= before)
+    const mayRepeat = this.#ofEarlierStays.delete(key)
+    if (info.seq < before || (info.seq === before && !mayRepeat))
       this.#oracle.wrong(`${this.sid}: mark ${key} ${info.seq} after ${before}`)
     this.marks.set(key, info.seq)
   }
@@ -337,6 +340,8 @@ export class ChaosClient implements Principal, Subscriber {
     // What happens until it is back it does not hear, and asks for then.
     const where = kindOf(topic) === 'me' ? 'me ' : `${topic} `
     for (const place of this.present.keys()) if (place.startsWith(where)) this.present.delete(place)
+    for (const key of this.marks.keys())
+      if (this.#topics.get(key.split(' ')[0]!) === topic) this.#ofEarlierStays.add(key)
     const stay = this.stay(topic)
     if (stay !== undefined) stay.over = true
   }
