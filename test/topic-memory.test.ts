@@ -16,16 +16,24 @@ import { quick } from './topic/proxy-world.ts'
 // Memory for topics limits how many users a node serves (decision 0034), and its bounds go by estimates. These tests hold the
 // estimates to what V8 takes. They count the heap of their process, so they have one of their own.
 
-/** Bytes that each of many results keeps. */
-function bytesOf(make: () => object, count = 1_000): number {
-  const kept = Array.from({ length: count }, make) // V8 compiles meanwhile
-  const before = liveHeap()
-  for (let i = 0; i < count; i++) kept.push(make())
-  return (liveHeap() - before) / (kept.length - count)
+/** About so much is made for one measurement, bytes. */
+const partBytes = 5_000_000
+
+/** Bytes that each result keeps. The median of five parts, because V8 compiles meanwhile, and drops what earlier tests have left. */
+function bytesOf(make: () => object, count: number): number {
+  const kept: object[] = []
+  const parts = Array.from({ length: 5 }, () => {
+    const before = liveHeap()
+    for (let i = 0; i < count; i++) kept.push(make())
+    return (liveHeap() - before) / count
+  })
+  expect(kept).toHaveLength(5 * count)
+  return parts.toSorted((a, b) => a - b)[2]!
 }
 
 /** An estimate may be generous: it also stands for the names and the places in maps, which are left out here. */
-function expectAbout(bytes: number, estimate: number): void {
+function expectAbout(make: () => object, estimate: number): void {
+  const bytes = bytesOf(make, Math.ceil(partBytes / estimate))
   expect(bytes).toBeLessThan(estimate)
   expect(bytes).toBeGreaterThan(estimate / 2)
 }
@@ -64,7 +72,7 @@ test.each([
   ['a chat in which both have written 300 times', chatOfTwo(300)],
   ['a group of 20', groupOf(20)],
 ])('%s takes about what it weighs', (_, open) => {
-  expectAbout(bytesOf(open), open().weight())
+  expectAbout(open, open().weight())
 })
 
 const all = 0x0f
@@ -82,7 +90,7 @@ test('a chat whose two users are online takes about its price at the owner', () 
     topic.take()
     return topic
   }
-  expectAbout(bytesOf(open), topicBytes + 2 * listenerBytes)
+  expectAbout(open, topicBytes + 2 * listenerBytes)
 })
 
 test('so does its proxy, where one of them has it open', () => {
@@ -98,7 +106,7 @@ test('so does its proxy, where one of them has it open', () => {
     expect(attachment.live).toBe(true)
     return proxy
   }
-  expectAbout(bytesOf(open), topicBytes + 2 * listenerBytes)
+  expectAbout(open, topicBytes + 2 * listenerBytes)
 })
 
 test('producers weigh the same when they are read anew, and nothing when they have ended', () => {
