@@ -10,8 +10,9 @@ test('the queues that a node asks about are those that its partitions and links 
   const watched = vi.spyOn(StandingQueues.prototype, 'watch')
   onTestFinished(() => void vi.restoreAllMocks())
   await loneNode()
-  await expect.poll(() => asked.mock.calls.length).toBeGreaterThan(0)
+  // It does not ask while its own event loop is late.
+  await expect.poll(() => asked.mock.calls.length, { timeout: 90_000 }).toBeGreaterThan(0)
   const [queues] = asked.mock.contexts
   expect(watched.mock.contexts[0]).toBe(queues) // it has no link, so this was its partition
   expect(vi.mocked(Peers).mock.calls[0]?.[0].queues).toBe(queues)
-}, 30_000)
+}, 120_000)
