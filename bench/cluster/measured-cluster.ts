@@ -141,6 +141,13 @@ export class MeasuredCluster {
     for (const { proxy } of this.#links) proxy.heal()
   }
 
+  /** Stops all nodes in order, starts them, and resolves when all are ready. */
+  async restartAll(): Promise<void> {
+    await Promise.all(this.nodes.map(({ process }) => process.terminate()))
+    for (const { process } of this.nodes) process.start()
+    await Promise.all(this.nodes.map((node) => this.ready(node)))
+  }
+
   /** Stops all politely. */
   async close(): Promise<void> {
     await Promise.all(this.nodes.map(({ process }) => process.terminate()))

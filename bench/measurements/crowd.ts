@@ -111,9 +111,7 @@ export const crowdCommand = measurement(
     const chats = await Conversations.begin(target.urls, users, contacts, accounts)
     chats.close()
     say('  all nodes are stopped and started')
-    await Promise.all(cluster.nodes.map(({ process }) => process.terminate()))
-    for (const { process } of cluster.nodes) process.start()
-    await Promise.all(cluster.nodes.map((node) => cluster.ready(node)))
+    await cluster.restartAll()
     say('  the users come back')
     const result = await comeBack(target, accounts, settings)
     return { result, clean: result.withoutList === 0, show: () => showRow(result) }

@@ -48,9 +48,7 @@ async function benchOnline(
   })
   talk?.close()
   say('  all nodes are stopped and started')
-  await Promise.all(cluster.nodes.map(({ process }) => process.terminate()))
-  for (const { process } of cluster.nodes) process.start()
-  await Promise.all(cluster.nodes.map((node) => cluster.ready(node)))
+  await cluster.restartAll()
   say('  the users come back, and get their lists')
   const sessions: BenchSession[] = []
   const listedKb = await growthBy(() =>
