@@ -14,6 +14,7 @@ const small: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'edge/watch-calls.ts': { maxWatchCalls: 2 },
   'owner/grace.ts': { maxDueAtOnce: 1 },
   'owner/history-reads.ts': { maxPages: 2 },
+  'owner/owner-topics.ts': { maxHearingAtOnce: 1 },
   'partition/entity-memory.ts': { maxLoads: 2 },
   'partition/outbox.ts': { maxMessagesInFlight: 2 },
   'partition/removed-rows.ts': { maxSpans: 2 },

@@ -48,6 +48,8 @@ export interface OwnerTopicDeps extends GraceDeps, OnlineNoticesDeps {
 export class OwnerTopic {
   readonly name: TopicName
   readonly presence = new Presence()
+  /** Set by OwnerTopics: how many breaks of links it has heard of. */
+  knownBreaks = 0
   readonly #notices: OnlineNotices
   /** Null until there is a call. */
   #calls: CallWatch | null = null

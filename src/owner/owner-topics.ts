@@ -21,6 +21,9 @@ export interface Overhearers {
   readonly overhearers: readonly Overhear[]
 }
 
+/** Topics that hear in one go that a link broke. Each takes some 10 µs, and a node may have hundreds of thousands. */
+export const maxHearingAtOnce = 1_024
+
 /** A partition that this node owns. */
 interface Owned {
   readonly term: Term
@@ -43,6 +46,9 @@ export class OwnerTopics {
   readonly #owned = new Map<GroupId, Owned>()
   #gathered = new Set<OwnerTopic>()
   #planned = false
+  /** How often links broke, and that count at the last break of each. */
+  #breaks = 0
+  readonly #lastBreaks = new Map<NodeIndex, number>()
 
   constructor(deps: {
     partitions: number
@@ -90,8 +96,10 @@ export class OwnerTopics {
   }
 
   end(partition: GroupId): void {
-    for (const topic of this.#owned.get(partition)?.topics.values() ?? []) topic.close()
-    this.#owned.get(partition)?.topicDeps.grace.close()
+    const owned = this.#owned.get(partition)
+    for (const topic of owned?.topics.values() ?? []) topic.close()
+    owned?.topics.clear() // the steps after a break may be going through them
+    owned?.topicDeps.grace.close()
     this.#owned.delete(partition)
   }
 
@@ -113,15 +121,18 @@ export class OwnerTopics {
   }
 
   find(name: string, partition = partitionOf(name, this.#count)): OwnerTopic | undefined {
-    return this.#owned.get(partition)?.topics.get(name as TopicName)
+    const topic = this.#owned.get(partition)?.topics.get(name as TopicName)
+    if (topic !== undefined) this.#tellBreaks(topic)
+    return topic
   }
 
   /** Returns the topic, and makes it if nobody has listened to it yet. */
   open(partition: GroupId, name: TopicName): OwnerTopic {
-    const owned = this.#owned.get(partition)
-    const found = owned?.topics.get(name)
+    const found = this.find(name, partition)
     if (found !== undefined) return found
+    const owned = this.#owned.get(partition)
     const topic = new OwnerTopic(name, owned?.topicDeps ?? this.#topicDeps)
+    topic.knownBreaks = this.#breaks
     owned?.topics.set(name, topic)
     return topic
   }
@@ -151,7 +162,7 @@ export class OwnerTopics {
     const owned = this.#owned.get(partition)
     if (owned === undefined) return undefined
     const { reporting } = owned.topicDeps.grace
-    if (reporting.size === 0) return owned.topics.get(name as TopicName)
+    if (reporting.size === 0) return this.find(name, partition)
     const topic = this.open(partition, name as TopicName)
     for (const node of reporting) topic.include(node)
     return topic
@@ -161,15 +172,33 @@ export class OwnerTopics {
   mayBeHere(name: string, uid: UserId): boolean {
     const owned = this.#owned.get(partitionOf(name, this.#count))
     if (owned === undefined) return false
-    const isKnown = owned.topics.get(name as TopicName)?.presence.isHere(uid) === true
+    const isKnown = this.find(name)?.presence.isHere(uid) === true
     return isKnown || owned.topicDeps.grace.reporting.size > 0
   }
 
+  /** The link to a node broke. Topics hear of it in steps, and each at the latest when it is used. */
   nodeDown(node: NodeIndex): void {
-    for (const { topics, topicDeps } of this.#owned.values()) {
-      topicDeps.grace.setReporting(node, false)
-      for (const topic of topics.values()) topic.nodeDown(node)
+    for (const { topicDeps } of this.#owned.values()) topicDeps.grace.setReporting(node, false)
+    const breaks = ++this.#breaks
+    this.#lastBreaks.set(node, breaks)
+    const topics = this.#owned.values().flatMap((owned) => owned.topics.values())
+    const step = (): void => {
+      if (this.#breaks !== breaks) return // the steps of a later break tell of this one, too
+      for (let count = 0; count < maxHearingAtOnce; count++) {
+        const { value: topic } = topics.next()
+        if (topic === undefined) return
+        this.#tellBreaks(topic)
+      }
+      this.#timers.after(1, step)
     }
+    step()
+  }
+
+  #tellBreaks(topic: OwnerTopic): void {
+    const known = topic.knownBreaks
+    if (known === this.#breaks) return
+    topic.knownBreaks = this.#breaks
+    for (const [node, breaks] of this.#lastBreaks) if (breaks > known) topic.nodeDown(node)
   }
 
   flush(): void {
@@ -179,6 +208,7 @@ export class OwnerTopics {
       const events = topic.take()
       const owned = this.#owned.get(partitionOf(topic.name, this.#count))
       if (owned?.topics.get(topic.name) !== topic) continue // it belongs to a term that is over
+      this.#tellBreaks(topic)
       this.#send(topic, owned.term, events)
       topic.sent()
       if (topic.isIdle) owned.topics.delete(topic.name)

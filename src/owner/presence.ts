@@ -199,9 +199,11 @@ export class Presence {
   orphan(node: NodeIndex): boolean {
     const edge = this.#edges.get(node)
     this.#edges.delete(node)
-    const ghost = this.#ghosts.get(node) ?? newEdge()
-    for (const [sid, uid] of edge?.sids ?? []) ghost.sids.set(sid, uid)
-    for (const [uid, watching] of edge?.watchers ?? []) ghost.watchers.set(uid, watching)
+    const ghost = this.#ghosts.get(node) ?? edge ?? newEdge()
+    if (edge !== undefined && edge !== ghost) {
+      for (const [sid, uid] of edge.sids) ghost.sids.set(sid, uid)
+      for (const [uid, watching] of edge.watchers) ghost.watchers.set(uid, watching)
+    }
     if (ghost.sids.size === 0 && ghost.watchers.size === 0) return this.#dropGhosts(node)
     this.#ghosts = new Map(this.#ghosts).set(node, ghost)
     return true

@@ -1,9 +1,9 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { DataEvent, TopicEvent } from '../../src/chat/event.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { parseUserId } from '../../src/ids/user-id.ts'
-import { OwnerTopics } from '../../src/owner/owner-topics.ts'
+import { maxHearingAtOnce, OwnerTopics } from '../../src/owner/owner-topics.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { Events, TopicMessage } from '../../src/wire/topic-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
@@ -28,7 +28,7 @@ function owner() {
   topics.begin(partition, 1)
   const { presence } = topics.open(partition, name)
   presence.listen(2)
-  return { topics, presence, sent }
+  return { topics, presence, sent, time, partition }
 }
 
 function message(seq: number, size = 10): DataEvent {
@@ -73,4 +73,65 @@ test('a node where nobody may read gets the numbers of messages, until somebody 
   presence.setNumbersOnly(3, true)
   presence.attach(3, 'a', ann)
   expect(kinds([message(8)])).toEqual(['2: all', '3: all'])
+})
+
+describe('when a link breaks, and the owner has more topics than hear of that in one go', () => {
+  const ann = parseUserId('usrFYHpffQQIhE')!
+
+  /** Each topic has a session at node 2, and one at node 3. `last` hears last. */
+  function crowded() {
+    const made = owner()
+    const { topics, partition, sent } = made
+    const names = Array.from({ length: 14 * maxHearingAtOnce }, (_, i) => grpTopic(9, i))
+    const all = names
+      .filter((it) => partitionOf(it, 4) === partition)
+      .map((it) => topics.open(partition, it))
+    for (const { presence } of all) for (const at of [2, 3]) presence.attach(at, `s${at}`, ann)
+    const streamedTo = (node: number) => all.filter((it) => it.presence.isStreamedTo(node)).length
+    const sentTo = (): number[] => {
+      topics.flush()
+      return sent.splice(0).map(([to]) => to)
+    }
+    return { ...made, all, last: all.at(-1)!, streamedTo, sentTo }
+  }
+
+  test('the others hear in later turns, also if another link breaks meanwhile', () => {
+    const { topics, time, all, streamedTo } = crowded()
+    topics.nodeDown(2)
+    expect(all.length - streamedTo(2)).toBe(maxHearingAtOnce - 1) // and the one of `owner`
+    topics.nodeDown(3)
+    time.advance(100)
+    expect([streamedTo(2), streamedTo(3)]).toEqual([0, 0])
+    time.advance(2_000)
+    expect(topics.size).toBe(0)
+  })
+
+  test('no event goes to that node, neither a new one nor one that waited', () => {
+    const { topics, all, last, sentTo } = crowded()
+    topics.tell(last.name, [message(1)])
+    topics.nodeDown(2)
+    topics.tell(all.at(-2)!.name, [message(1)])
+    expect(sentTo()).toEqual([3, 3])
+  })
+
+  test('what the node says when it is back counts, also in a new topic', () => {
+    const { topics, time, partition, last } = crowded()
+    const fresh = Array.from({ length: 99 }, (_, i) => grpTopic(10, i)).find(
+      (it) => partitionOf(it, 4) === partition,
+    )!
+    topics.nodeDown(2)
+    for (const it of [last.name, fresh]) topics.open(partition, it).presence.attach(2, 'new', ann)
+    time.advance(3_000)
+    for (const it of [last.name, fresh])
+      expect(topics.find(it)?.presence.holds(2, 'new')).toBe(true)
+    expect(last.presence.sessions).toBe(2) // `s2` has expired
+  })
+
+  test('topics of a partition that is lost meanwhile hear nothing', () => {
+    const { topics, time, partition, last } = crowded()
+    topics.nodeDown(2)
+    topics.end(partition)
+    time.advance(3_000)
+    expect(last.presence.isStreamedTo(2)).toBe(true)
+  })
 })
