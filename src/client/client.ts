@@ -330,7 +330,7 @@ export class FlotillaClient {
     const { topic = '' } = body as { topic?: string }
     const [reader] = this.#feeds.of(topic)
     if (answer.outcome.text !== 'must attach first' || !reader) return answer
-    // A deleted topic detaches without a word. The next attach ends this refusal, or the subscription.
+    // Nodes up to 0.4.3 detach from a deleted topic without a word. The next attach ends this refusal, or the subscription.
     if (reader.isAttached) this.#feeds.attachAgain(topic)
     return { ...answer, outcome: notSent('not attached yet') }
   }

@@ -83,7 +83,7 @@ export class Feeds {
     if (info !== undefined)
       for (const reader of this.of(info.topic)) this.#tell(reader, (it) => it.info?.(info))
     if (pres === undefined) return
-    // A deleted topic tells only `me`. The notice may be old, so an attach decides.
+    // On nodes up to 0.4.3 a deleted topic tells only `me`. The notice may be old, so an attach decides.
     if (pres.what === 'gone') this.attachAgain(pres.src!)
     for (const subscription of this.of(pres.topic)) {
       this.#tell(subscription, (it) => it.pres?.(pres))

@@ -22,13 +22,15 @@ export function evictUser(proxy: ProxyTopic, event: EvictEvent, deps: ProxyDeps)
 
 /**
  * The topic was deleted. Tinode's clients hear of it on `me`. A translator must know at once where its session is attached.
+ * A client with a cursor relies on its stream, and need not be on `me`: it attaches again, and learns from the answer what there is now.
  * Only the user's list ends a watch: it comes over another link, and may say by now that the chat has begun anew.
  */
 export function evictAll(proxy: ProxyTopic, event: TopicEvent, deps: ProxyDeps): void {
   for (const attachment of proxy.sessions.values()) {
     const isOut = takeOut(proxy, attachment, event, deps)
-    if (isOut && attachment.subscriber.isTranslated === true)
-      tellEvicted(proxy, attachment, true, deps.now())
+    const isTranslated = attachment.subscriber.isTranslated === true
+    if (isOut && (isTranslated || attachment.resumes))
+      tellEvicted(proxy, attachment, isTranslated, deps.now())
   }
   if (proxy.isIdle) deps.idle(proxy)
 }

@@ -22,12 +22,16 @@ afterAll(() => node?.close())
 
 async function person(): Promise<{ client: FlotillaClient; user: string }> {
   const { user } = (await api.post('/v1/users', { externalId: `shop:${++users}` })).body
+  return { client: await clientOf(user), user }
+}
+
+async function clientOf(user: string): Promise<FlotillaClient> {
   const { token } = (await api.post(`/v1/users/${user}/tokens`)).body
   const client = new FlotillaClient({ addresses: [node.client], apiKey: node.apiKey })
   clients.push(client)
   await client.connect()
   await client.loginToken(token)
-  return { client, user }
+  return client
 }
 
 /** `next`: says whether the subscription was attached again, or has ended. */
@@ -193,12 +197,12 @@ test('a list leaves out what its client has deleted, although the node could not
   await vi.waitFor(() => expect(shown()).toEqual(['b']), 10_000)
 })
 
-test.for(['hears of it on me', 'publishes'])(
+test.for(['hears of it on me', 'publishes', 'only reads'])(
   'a subscription ends when somebody else has deleted its group, and its client %s',
   async (how) => {
     const [ann, bob] = [await person(), await person()]
     const { topic } = (await ann.client.createGroup({ fn: 'short-lived' })).subscription!
-    if (how !== 'publishes') await bob.client.subscribe('me')
+    if (how === 'hears of it on me') await bob.client.subscribe('me')
     const { next } = await read(bob.client, topic)
     await ann.client.del(topic, 'topic', { hard: true })
     if (how === 'publishes')
@@ -206,6 +210,18 @@ test.for(['hears of it on me', 'publishes'])(
     expect(await next).toMatchObject({ kind: 'fail', code: 403 })
   },
 )
+
+test('a list ends when its user has deleted the chat on another device, as the last of the two', async () => {
+  const [ann, bob] = [await person(), await person()]
+  await api.post(`/v1/topics/${bob.user}/messages`, { from: ann.user, content: 'hello' })
+  const list = new MessageList(bob.client, ann.user)
+  list.subscribe(() => {})
+  await expect.poll(() => list.current().messages).toHaveLength(1)
+  const phone = await clientOf(bob.user)
+  await ann.client.del(bob.user, 'topic')
+  await phone.del(ann.user, 'topic')
+  await expect.poll(() => list.current().ended, { timeout: 4_000 }).toMatchObject({ kind: 'fail' })
+})
 
 test('a client stays logged in with the token that its new password has brought', async () => {
   const client = new FlotillaClient({ addresses: [node.client], apiKey: node.apiKey })
