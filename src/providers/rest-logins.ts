@@ -65,7 +65,8 @@ export class RestLogins {
     const isDisabled = ['suspended', 'susp', 'deleted', 'del'].includes(rec.state ?? '')
     if (rec.uid) {
       const uid = parseUserId(`usr${rec.uid}`)
-      return uid === null ? this.#nonsense('it names no user') : { uid, isDisabled }
+      if (uid !== null) return { uid, isDisabled }
+      return this.#nonsense('rec.uid must be the id of a user here without "usr", as LELEQHDWbgY')
     }
     if (!newacc) return this.#nonsense('it names neither a user nor a new account')
     const tags = rec.tags ?? []

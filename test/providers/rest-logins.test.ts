@@ -39,3 +39,15 @@ test.for([
     expect(heard).toEqual([sent])
   },
 )
+
+test('the log says what to change if the service names its user as the API does', async () => {
+  await using server = createServer((_, response) =>
+    response.end('{"rec":{"uid":"usrFYHpffQQIhE"}}'),
+  )
+  await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const lines: unknown[] = []
+  const logger = { ...silentLogger, warn: (facts: unknown) => void lines.push(facts) }
+  await new RestLogins({ url }, realClock, logger).check(Buffer.from('secret'), '192.0.2.7')
+  expect(lines).toEqual([{ why: expect.stringContaining('without "usr"') }])
+})
