@@ -8,6 +8,10 @@ const tlsCures: readonly (readonly [RegExp, string])[] = [
     /SELF_SIGNED_CERT|^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)/,
     'Its certificate is not trusted. Let the server send its intermediate certificates, or name a file with its authority in the environment variable NODE_EXTRA_CA_CERTS and start again',
   ],
+  [
+    /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/,
+    "Its certificate, or one that leads to its authority, is not valid now. If this machine's clock is right, renew that certificate",
+  ],
   [/^ERR_TLS_CERT_ALTNAME_INVALID$/, 'Call the server by a name that is in its certificate'],
   [
     /^ERR_SSL_WRONG_VERSION_NUMBER$/,

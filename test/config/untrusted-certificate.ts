@@ -4,10 +4,12 @@ import { join } from 'node:path'
 import { makeOwnCertificates } from '../../src/cli/cluster/own-certificates.ts'
 
 /** For a server on this machine, by an authority that nobody knows. */
-export async function untrustedCertificate(): Promise<{ cert: Buffer; key: Buffer }> {
+export async function untrustedCertificate(
+  madeAt = Date.now(),
+): Promise<{ cert: Buffer; key: Buffer }> {
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-untrusted-'))
   try {
-    await makeOwnCertificates(folder, Date.now())
+    await makeOwnCertificates(folder, madeAt)
     const read = (file: string): Buffer => readFileSync(join(folder, 'tls', file))
     return { cert: read('node.pem'), key: read('node-key.pem') }
   } finally {

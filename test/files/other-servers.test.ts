@@ -92,6 +92,20 @@ test('what is wrong with TLS is named with its cure', async () => {
   await expect(listAt(`https://127.0.0.1:${port}`)).rejects.toThrow('NODE_EXTRA_CA_CERTS')
 })
 
+test.for([
+  [-400, 'CERT_HAS_EXPIRED'],
+  [10, 'CERT_NOT_YET_VALID'],
+] as const)('a certificate of %i days from now is named with its cure', async ([days, code]) => {
+  await using secure = createSecureServer(
+    await untrustedCertificate(Date.now() + days * 86_400_000),
+  )
+  await new Promise<void>((resolve) => secure.listen(0, '127.0.0.1', resolve))
+  const endpoint = `https://127.0.0.1:${(secure.address() as AddressInfo).port}/files`
+  await expect(new Bucket({ endpoint, ...keys }, patience).list('1/')).rejects.toThrow(
+    new RegExp(`${code}.*clock.*renew`),
+  )
+})
+
 test('a list fails if its server breaks off, though a proxy ends the answer in good order', async () => {
   const half =
     '<ListBucketResult><IsTruncated>false</IsTruncated><Contents><Key>1/a</Key></Contents>'
