@@ -106,7 +106,9 @@ async function putFile(
   // Nothing moves here while the whole file goes to its keepers. Those streams have deadlines of their own.
   reply.raw.setTimeout(0)
   if (await to.files.finish(file, { hash, type }, inUse === 'true')) return {}
-  throw new Error('the file does not have its hash, or too few nodes could take it')
+  throw new Error(
+    `${file} could not be stored: the bucket has failed, too few nodes could take it, or it does not have its hash. flotilla doctor tells of the bucket and the nodes`,
+  )
 }
 
 function fileOf(params: BackupRequest['params']): FileId {

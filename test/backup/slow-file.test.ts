@@ -42,7 +42,13 @@ test('a restore waits for a file that takes five minutes to reach its keepers', 
   expect(await sent).toBe('sent')
 })
 
-test('but not for ever', async () => {
+test('if the file is not kept, the restore names it, the bucket, and who knows more', async () => {
+  const { sent, kept } = await whileKept()
+  kept(false)
+  expect(await sent).toMatch(new RegExp(`${id}.*bucket.*flotilla doctor`))
+})
+
+test('a restore does not wait for ever', async () => {
   const { sent, server } = await whileKept()
   for (let repetition = 0; repetition < 3; repetition++) {
     vi.advanceTimersByTime(3_600_000)
