@@ -341,3 +341,26 @@ tests:
             exp_annotations:
               summary: No push service takes notices
               cure: The lines of the logs that say `a notice was not taken` tell which way fails, and why. See docs/operating/push.md.
+  - interval: 1m
+    name: the bucket fails for a moment, later for good, and lacks files
+    input_series:
+      - { series: 'flotilla_files_s3_failures_total{node="n1"}', values: 0 0 9+0x28 10+1x30 }
+      - { series: 'flotilla_files_s3_missing{node="n1"}', values: 0 2+0x5 0+0x10 5+0x43 }
+    alert_rule_test:
+      - { eval_time: 16m, alertname: FlotillaBucketFails }
+      - { eval_time: 25m, alertname: FlotillaBucketFails }
+      - { eval_time: 6m, alertname: FlotillaBucketLacksFiles }
+      - eval_time: 55m
+        alertname: FlotillaBucketFails
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The bucket keeps failing to take or give files
+              cure: '`flotilla doctor` and the log lines of the room `files` say what the S3 server answered, and what helps.'
+      - eval_time: 55m
+        alertname: FlotillaBucketLacksFiles
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The bucket lacks 5 files
+              cure: '`flotilla doctor` says how they come back. Look for what deletes there, such as a rule of the bucket that ends old objects.'

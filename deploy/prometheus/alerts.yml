@@ -171,6 +171,20 @@ groups:
         annotations:
           summary: '{{ $labels.node }} has found damaged copies of files'
           cure: Check its disk. It replaces them by itself if other nodes have the good bytes; docs/operating/files.md has more.
+      - alert: FlotillaBucketFails
+        expr: sum(increase(flotilla_files_s3_failures_total[15m])) > 0
+        for: 20m
+        labels: { severity: warning }
+        annotations:
+          summary: The bucket keeps failing to take or give files
+          cure: '`flotilla doctor` and the log lines of the room `files` say what the S3 server answered, and what helps.'
+      - alert: FlotillaBucketLacksFiles
+        expr: sum(flotilla_files_s3_missing) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The bucket lacks {{ $value }} files'
+          cure: '`flotilla doctor` says how they come back. Look for what deletes there, such as a rule of the bucket that ends old objects.'
       - alert: FlotillaNeedsRestart
         expr: flotilla_store_manifest_bytes > 256 * 1024 * 1024
         labels: { severity: warning }

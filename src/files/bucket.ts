@@ -275,10 +275,13 @@ async function onlyList(answer: Response): Promise<Response> {
 
 const pageRepeats = 'a list comes to the same page again'
 const noNextPage = 'a list is not complete, and names no next page'
+/** For a file whose object is not in the bucket. Deleting comes last: it cannot be undone. */
+export const lostObjectCure =
+  'If file-s3 named another bucket before, copy all objects of that one into this. Else put the object back, as flotilla backup restore PLACE --files does. If it is nowhere, delete the message or picture that names the file'
 const settingsCure = 'in the file that file-s3 or backup-s3 names'
 /** What helps, by the code of the S3 server or of the connection. */
 const cures: readonly (readonly [RegExp, string])[] = [
-  [/^NoSuchKey$/, 'Put that object back, or delete the message or picture that names its file'],
+  [/^NoSuchKey$/, lostObjectCure],
   [/^NoSuchBucket$/, `Make the bucket, or correct endpoint ${settingsCure}`],
   [/QuotaExceeded$/, 'The bucket is full: raise its quota, or make room'],
   [/^HTTP status 413$/, 'A proxy before the S3 server limits the size of requests: lift that'],

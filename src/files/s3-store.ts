@@ -3,8 +3,8 @@ import { FairPlaces } from '../edge/fair-places.ts'
 import type { FileId } from '../ids/file-id.ts'
 import { parseFileUrl } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
-import type { Clock, Counter, Logger, Metrics } from '../ports.ts'
-import { Bucket, BucketFailed } from './bucket.ts'
+import type { Clock, Counter, Gauge, Logger, Metrics } from '../ports.ts'
+import { Bucket, BucketFailed, lostObjectCure } from './bucket.ts'
 import type { BucketPatience, S3Settings } from './bucket.ts'
 import type { CopyReader } from './copy-reader.ts'
 import { FileUnavailable } from './file-store.ts'
@@ -63,6 +63,7 @@ export class S3Store implements FileStore {
   readonly #deps: S3StoreDeps
   readonly #bucket: Bucket
   readonly #failed: Counter
+  readonly #missing: Gauge
   readonly #sending = new FairPlaces({ inAll: atOnce, forOne: atOnce })
   /** Why this cluster may not use the bucket; empty: it may, as far as is known. */
   #refusal = ''
@@ -77,6 +78,8 @@ export class S3Store implements FileStore {
     this.#bucket = new Bucket(deps.settings, deps.patience)
     const help = 'Requests to the S3 server that failed'
     this.#failed = deps.metrics.counter('files_s3_failures_total', help)
+    const lacks = 'Files that the bucket lacks, of the partitions that this node owns'
+    this.#missing = deps.metrics.gauge('files_s3_missing', lacks)
   }
 
   get problem(): string {
@@ -84,11 +87,15 @@ export class S3Store implements FileStore {
     return this.#refusal || this.#bucket.failure || untended || this.#loss
   }
 
+  get #lost(): FileId[] {
+    return this.#stillHere(this.#looked).flatMap((it) => it.lost)
+  }
+
   get #loss(): string {
-    const lost = this.#stillHere(this.#looked).flatMap((it) => it.lost)
+    const lost = this.#lost
     const [first] = lost
     if (first === undefined) return ''
-    return `the bucket ${this.#deps.settings.endpoint} lacks files: ${lost.length}, first ${first} (the object ${this.#keyOf(first)}). If file-s3 named another bucket before, copy all objects of that one into this. Else put the object back, or delete the message or picture that names the file`
+    return `the bucket ${this.#deps.settings.endpoint} lacks files: ${lost.length}, first ${first} (the object ${this.#keyOf(first)}). ${lostObjectCure}`
   }
 
   /** A partition that has moved away may never be tended here again. */
@@ -162,6 +169,8 @@ export class S3Store implements FileStore {
     } catch (error) {
       if (error instanceof BucketFailed) this.#untended.set(partition, error.message)
       throw error
+    } finally {
+      this.#missing.set(this.#lost.length)
     }
   }
 

@@ -55,6 +55,7 @@ export function storeOf(
   disks = ['us'],
   logger = silentLogger,
   ask: S3StoreDeps['ask'] = async () => null,
+  metrics = noMetrics,
 ): S3Store {
   return new S3Store({
     settings,
@@ -65,6 +66,6 @@ export function storeOf(
     ask,
     clock: { now: Date.now, monotonic: () => 1 },
     logger,
-    metrics: noMetrics,
+    metrics,
   })
 }

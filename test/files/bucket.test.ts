@@ -300,7 +300,7 @@ test('a bucket that lacks a file is a problem, which names it, until the object 
     expect(store.problem).toMatch(new RegExp(`${file}.*copy all objects`))
   }
   await expect(store.read(file, facts, 0, 2).next()).rejects.toThrow(key)
-  expect(store.problem).toContain(`${key}: NoSuchKey. Put that object back`)
+  expect(store.problem).toContain(`${key}: NoSuchKey. If file-s3 named`)
   isThere = true
   await tend()
   expect(store.problem).toBe('')

@@ -40,3 +40,5 @@ export class Bucket {
     return this.#line((objects) => void objects.delete(key))
   }
 }
+
+export const lostObjectCure = 'Put the object back'
