@@ -7,7 +7,7 @@ import { normalName } from '../chat/spelling.ts'
 import { isImmutable, isUnique, normalTags } from '../chat/tag-list.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { accountOf, isExternalId } from '../session/external-ids.ts'
+import { accountOf, externalIdRule, isExternalId } from '../session/external-ids.ts'
 import { faultOfLogin, faultOfPassword } from '../session/secret.ts'
 import { maxTagLength, minTagLength } from '../session/session-options.ts'
 import { limitedFeature, validatedFeature } from '../session/token.ts'
@@ -65,8 +65,7 @@ const create = operation<CreateBody>({
         newUser(api, call, login),
         await secretOf(api, call.body),
       )
-    else if (!isExternalId(externalId))
-      throw new Problem('policy', 'an externalId looks like shop:42')
+    else if (!isExternalId(externalId)) throw new Problem('policy', externalIdRule)
     else {
       const profile = { ...shownOf(call.body), tags: tagsOf(api, call.body) }
       await claim(

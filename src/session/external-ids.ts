@@ -21,6 +21,11 @@ const pattern = /^[a-z][a-z0-9_]{1,15}:[^\s\p{Cc}]{1,200}$/u
 /** Names of our own stand before the same colon. */
 const reserved = new Set(['basic', 'email', 'tel', 'alias', 'device'])
 
+/** What {@link isExternalId} takes, for whoever sent something else. */
+export const externalIdRule =
+  'an externalId looks like shop:42. Before the colon: 2 to 16 small letters, digits and _, first a letter, ' +
+  `and none of ${[...reserved].join(', ')}. Behind it: 1 to 200 characters, no spaces and no control characters`
+
 /** True for the name of another system. */
 export function isExternalSource(name: string): boolean {
   return /^[a-z][a-z0-9_]{1,15}$/.test(name) && !reserved.has(name)
