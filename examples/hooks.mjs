@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { Webhook } from 'standardwebhooks'
 import { startNode } from 'flotilla'
 import { textOf } from 'flotilla/client'
@@ -15,8 +16,7 @@ let heardAll
 const end = new Promise((resolve) => (heardAll = resolve))
 
 const receiver = createServer(async (request, response) => {
-  let body = ''
-  for await (const part of request) body += part
+  const body = await text(request) // as a whole: a part may end in the middle of a letter
   let event
   try {
     event = webhook.verify(body, request.headers)

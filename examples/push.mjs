@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { startNode } from 'flotilla'
 
 // The cluster is told that browsers may subscribe: docs/operating/push.md.
@@ -47,9 +48,7 @@ const backEnd = createServer(async (request, response) => {
   }
   if (pathname === '/shown') {
     response.end()
-    let text = ''
-    for await (const part of request) text += part
-    return shown(text)
+    return shown(await text(request))
   }
   const [file, type] =
     pathname === '/worker.js' ? ['worker.js', 'text/javascript'] : ['index.html', 'text/html']

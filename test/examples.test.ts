@@ -40,6 +40,27 @@ test.for(Object.entries(says))('%s', { timeout: 90_000 }, ([name, expected]) => 
   expect({ stderr, stdout, status }).toEqual({ stderr: '', stdout: said, status: 0 })
 })
 
+test(
+  'hooks.mjs refuses a long message whose letters are split on the way',
+  { timeout: 90_000 },
+  () => {
+    const [program] = readFileSync(join(root, 'examples/hooks.mjs'), 'utf8').split(
+      'for (const content',
+    )
+    const story = `
+    for (const start of ['stupid', 'stupid!', 'stupid!!']) {
+      const content = start + '€'.repeat(40_000)
+      console.log((await call('topics/shop:42/messages', { from: 'shop:41', content })).detail)
+    }
+    await node.close()
+    receiver.close()
+    rmSync(folder, { recursive: true })`
+    const words = ['--input-type=module', '-e', program + story]
+    const { stdout } = spawnSync(process.execPath, words, { cwd: root, encoding: 'utf8' })
+    expect(stdout).toBe('Please be kind.\n'.repeat(3))
+  },
+)
+
 test('bot.mjs answers a chat that began while its connection was lost', { timeout: 90_000 }, () => {
   const [program] = readFileSync(join(root, 'examples/bot.mjs'), 'utf8').split('// Somebody talks')
   const story = `
