@@ -88,6 +88,7 @@ test('free ports are chosen on the address from which the cluster is reached', a
   expect(ports[2]! - ports[0]!).toBe(2)
   expect(said).toContain(`flotilla serve --data ${data}`)
   expect(said).not.toContain(token)
+  expect(said).not.toContain('config set')
 })
 
 test('that address is also found if the first member is down', async () => {
@@ -288,6 +289,13 @@ test.for([
   const message = expect.stringContaining(cure)
   await expect(joinHere(wish(more))).rejects.toMatchObject({ exit, message })
   expect(existsSync(join(dir, 'n2'))).toBe(false)
+})
+
+test('a join names the flags that the next start will not know, and how to keep them', async () => {
+  const flags = { edges: '1', 'sign-up': 'closed' }
+  const data = await joinHere(wish({ overrides: { environment: {}, flags } }))
+  expect(said).toMatch(/not stored: (--edges, --sign-up|--sign-up, --edges)\./)
+  expect(said).toContain(`flotilla config set --data ${data}`)
 })
 
 test('ports in use are passed over', async () => {

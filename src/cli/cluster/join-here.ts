@@ -7,6 +7,7 @@ import { attemptedSelf, joinCluster, JoinRefused } from '../../admin/join.ts'
 import { membershipFile, readMembership } from '../../config/membership.ts'
 import type { Addresses } from '../../config/cluster-file.ts'
 import type { Overrides } from '../../config/config.ts'
+import { optionNames } from '../../config/options.ts'
 import type { Options } from '../../config/options.ts'
 import type { DraftMembership, Membership } from '../../config/membership.ts'
 import { realClock } from '../../node/system.ts'
@@ -68,7 +69,7 @@ export async function joinHere(options: JoinHere): Promise<string> {
         inheritedOptions(offered, self.peer, options.overrides, join(data, membershipFile))
       const check = options.check && ((draft: DraftMembership) => options.check!(draft, data))
       const joinOptions = { members: options.members, token, data, self, inherit, check }
-      tell(await joinCluster(joinOptions, deps), data)
+      tell(await joinCluster(joinOptions, deps), data, options.overrides)
       return data
     } catch (error) {
       const mayChoose =
@@ -166,9 +167,23 @@ function nameOf(data: string | undefined): string | undefined {
   return attemptedSelf(resolve(data))?.name
 }
 
-function tell({ index, cluster, self }: Membership, data: string): void {
+function tell(
+  { index, cluster, self, options }: Membership,
+  data: string,
+  { flags }: Overrides,
+): void {
   const kind = self.role === 'edge' ? 'edge' : 'node'
   say(`${self.name} is ${kind} ${index} of cluster ${cluster.name}`)
   say(`  client ${self.client}, peer ${self.peer}, admin ${self.admin}, data ${data}`)
   say(`  to start it again: flotilla serve --data ${data}`)
+  const unstored = optionNames.filter((name) => {
+    const [given, stored] = [flags[name]?.toString(), String(options[name])]
+    return given !== undefined && given !== stored && resolve(given) !== stored
+  })
+  if (unstored.length === 0) return
+  // Without their values: this may go into a log.
+  const names = unstored.map((name) => `--${name}`).join(', ')
+  say(
+    `  not stored: ${names}. Say them at each start, or store them: flotilla config set --data ${data} …`,
+  )
 }
