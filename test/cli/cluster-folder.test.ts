@@ -114,7 +114,7 @@ async function takenPort(): Promise<number> {
   return (server.address() as AddressInfo).port
 }
 
-function addJoined(port: number): void {
+function addJoined(port: number, options: FolderOptions['options'] = {}): void {
   const [client, admin, peer] = [`127.0.0.1:${port}`, '127.0.0.1:20011', '127.0.0.1:20012']
   mkdirSync(join(dir, 'n2'))
   writeMembership(join(dir, 'n2'), {
@@ -130,7 +130,7 @@ function addJoined(port: number): void {
     },
     self: { name: 'n2', client, admin, peer, zone: '' },
     members: [],
-    options: {},
+    options,
   })
 }
 
@@ -170,6 +170,21 @@ test.for([
   async ([environment, edges]) => {
     const listener = { nodeReady: () => undefined, nodeDied: () => undefined }
     expect((await LocalCluster.open(wish({ environment }), listener, 16)).edges).toBe(edges)
+  },
+)
+
+test.for([
+  [{}, 7],
+  [{ edges: 0 }, 0],
+  [{ edges: 1 }, 0],
+] as const)(
+  'nor does a node that joined get them if it has said how many: %j',
+  async ([options, edges]) => {
+    await openClusterFolder(wish({ nodes: 1 }))
+    addJoined(20_010, options)
+    const listener = { nodeReady: () => undefined, nodeDied: () => undefined }
+    const { nodes } = await LocalCluster.open(wish(), listener, 16)
+    expect(nodes.map((node) => node.edges)).toEqual([7, edges])
   },
 )
 

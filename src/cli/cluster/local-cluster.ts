@@ -1,5 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { readMembership } from '../../config/membership.ts'
 import { CommandFailed, exitCodes } from '../exit-codes.ts'
 import { busyPorts, openClusterFolder, portsOf, refuseBusy } from './cluster-folder.ts'
 import type { ClusterFolder, FolderOptions } from './cluster-folder.ts'
@@ -24,7 +25,7 @@ const closeTimeoutMs = 15_000
 export class LocalCluster {
   readonly folder: ClusterFolder
   readonly nodes: readonly NodeProcess[]
-  /** Processes beside each node that take its clients. 0: as the option `edges` says. */
+  /** Processes beside each node that take its clients, unless it has joined and stores a number. 0: as the option `edges` says. */
   readonly edges: number
   readonly #listener: ClusterListener
   readonly #expected = new Set<NodeProcess>()
@@ -39,9 +40,10 @@ export class LocalCluster {
     this.folder = folder
     const seeds = [...folder.nodes, ...folder.joined]
     this.edges = folder.saysEdges ? 0 : spareEdges(cores, seeds.length)
-    this.nodes = seeds.map(
-      (seed, place) => new NodeProcess(folder, environment, seed, place, this.edges),
-    )
+    this.nodes = seeds.map((seed, place) => {
+      const hasOwn = readMembership(seed.data)?.options?.edges !== undefined
+      return new NodeProcess(folder, environment, seed, place, hasOwn ? 0 : this.edges)
+    })
     this.#listener = listener
   }
 

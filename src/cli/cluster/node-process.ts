@@ -31,16 +31,17 @@ export class NodeProcess {
   readonly logFile: string
   /** Where clients of other protocols connect. */
   readonly listeners: OtherListeners
+  /** Processes that take its clients. 0: as its options say. */
+  readonly edges: number
   readonly #folder: ClusterFolder
   readonly #environment: FolderOptions['environment']
-  readonly #edges: number
   readonly #pidFile: string
   #child: ChildProcess | undefined
   /** Resolves when the latest process has become ready, or has ended. */
   #started: Promise<void> = Promise.resolve()
   #exit: Promise<Exit> = Promise.resolve({ code: 0, signal: null })
 
-  /** `place`: among the nodes, from 0. `edges`: processes that take its clients. 0: as the cluster file says. */
+  /** `place`: among the nodes, from 0. */
   constructor(
     folder: ClusterFolder,
     environment: FolderOptions['environment'],
@@ -54,7 +55,7 @@ export class NodeProcess {
     this.logFile = join(folder.dir, `${seed.name}.log`)
     this.#folder = folder
     this.#environment = environment
-    this.#edges = edges
+    this.edges = edges
     this.#pidFile = join(folder.dir, `${seed.name}.pid`)
   }
 
@@ -113,7 +114,7 @@ export class NodeProcess {
 
   #which(): string[] {
     const { seed } = this
-    const edges = this.#edges === 0 ? [] : ['--edges', String(this.#edges)]
+    const edges = this.edges === 0 ? [] : ['--edges', String(this.edges)]
     if (this.#folder.joined.includes(seed)) return ['--data', seed.data, ...edges]
     return ['--config', this.#folder.file, '--node', seed.name, ...edges]
   }
