@@ -212,9 +212,13 @@ export class Bucket {
     return null
   }
 
-  /** May be called twice. */
+  /** May be called twice. Amazon takes that for a success; other servers may say that there is no such object. */
   async remove(key: string): Promise<void> {
-    await this.#tried(() => this.#client.deleteObject(key))
+    await this.#tried(() =>
+      this.#client.deleteObject(key).catch((error: unknown) => {
+        if (codeOf(error) !== 'NoSuchKey') throw error
+      }),
+    )
   }
 
   get #name(): string {

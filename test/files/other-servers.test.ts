@@ -113,3 +113,13 @@ test('a list fails if its server breaks off, though a proxy ends the answer in g
   const bucket = new Bucket({ endpoint: `${origin}/files`, ...keys })
   await expect(bucket.list('1/')).rejects.toThrow('ends early')
 })
+
+test('an object that is not there counts as removed, but not a bucket that is not', async () => {
+  const origin = await originOf(({ url }, response) =>
+    response.writeHead(404).end(error(url!.startsWith('/files/') ? 'NoSuchKey' : 'NoSuchBucket')),
+  )
+  const removeIn = (name: string) =>
+    new Bucket({ endpoint: `${origin}/${name}`, ...keys }, patience).remove('1/a')
+  await removeIn('files')
+  await expect(removeIn('other')).rejects.toThrow('Make the bucket')
+})
