@@ -22,6 +22,8 @@ export interface EntityRequestRow {
   readonly grows?: true
   /** It costs next to nothing, and many users wait for it. So it does not wait for a time slice. */
   readonly urgent?: true
+  /** It reads only the first row of the entity, and changes nothing. So the entity need not be opened for it. */
+  readonly glances?: true
   /** An owner asks it by itself, once. So it is not refused for having waited long. */
   readonly neverLate?: true
   /** It writes one short row for a user who was attached. So it is taken also while too much is uncommitted. */
@@ -48,7 +50,7 @@ const entityRequests = {
   'proof-find': { of: ['user'], repeat: 'again' },
   'proof-or-free': { of: ['user'], repeat: 'again' },
   seen: { of: ['user'], repeat: 'again', neverLate: true, tiny: true },
-  serial: { of: ['user'], repeat: 'again', urgent: true },
+  serial: { of: ['user'], repeat: 'again', urgent: true, glances: true },
   revoke: { of: ['user'], repeat: 'again' },
   'login-find': { of: ['name'], repeat: 'again' },
   'login-create': { of: ['name'], repeat: 'again', grows: true },

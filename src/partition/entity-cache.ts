@@ -98,10 +98,21 @@ export class EntityCache {
     if (slot.isRead || slot.cache !== this) return false
     slot.isRead = true
     if (slot.askedAt >= oldest) return true
-    this.#slots.delete(slot.name)
-    this.#memory.remove(slot)
+    this.#remove(slot)
     for (const task of slot.waiting.splice(0)) task(-Infinity)
     return false
+  }
+
+  /** True if nobody has opened the entity since the slot was made. Then its rows have not changed, either. */
+  isUnopened(slot: Slot): boolean {
+    return slot.entity === null && this.#slots.get(slot.name) === slot
+  }
+
+  /** A row was read without opening the entity. True if it still holds. The slot goes then, unless others wait for it. */
+  endsGlance(slot: Slot): boolean {
+    if (!this.isUnopened(slot)) return false
+    if (slot.waiting.length === 0) this.#remove(slot)
+    return true
   }
 
   /** The entity has grown or shrunk. */
@@ -115,9 +126,13 @@ export class EntityCache {
   drop(slot: Slot): boolean {
     const isInUse = slot.entity === null || slot.touched || slot.waiting.length > 0
     if (isInUse || slot.lastIndex > this.#applied()) return false
+    this.#remove(slot)
+    return true
+  }
+
+  #remove(slot: Slot): void {
     this.#slots.delete(slot.name)
     this.#memory.remove(slot)
-    return true
   }
 
   /**

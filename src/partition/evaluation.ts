@@ -46,6 +46,8 @@ export interface Evaluation<T extends Outcome | EntityResult> {
   readonly mayWait?: boolean
   /** It changes nothing, and its answer may be out of date. So the lead is not confirmed for it. */
   readonly mayBeStale?: boolean
+  /** As in its `row`. False if that was tried. */
+  readonly glances?: boolean
   /** Of a request of the cluster: what overload does to it. */
   readonly row?: EntityRequestRow
   /** The answer if the rows are larger than an entry may be. Null: the error `internal`. */
@@ -101,9 +103,10 @@ export function requestEvaluation(
 ): Evaluation<EntityResult> {
   const mayBeStale = 'mayBeStale' in ask && ask.mayBeStale === true
   const rule = (entity: Entity, env: Env): EntityResult => entity.ask(ask, env)
-  const changes = mayBeStale ? 'nothing' : null
   const row = rowOfRequest(ask)
-  return { name, kind: ask.kind, sink, changes, mayBeStale, row, tooLarge: null, rule }
+  const glances = row.glances === true
+  const changes = mayBeStale || glances ? 'nothing' : null
+  return { name, kind: ask.kind, sink, changes, mayBeStale, glances, row, tooLarge: null, rule }
 }
 
 /** Of a run of publishes: the outcome of each, and the events and outbox messages of all. */

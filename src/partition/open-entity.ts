@@ -5,6 +5,7 @@ import { remainsOf } from '../chat/remains.ts'
 import type { Remains } from '../chat/remains.ts'
 import { tables } from '../chat/tables.ts'
 import { NewerFormat } from '../errors.ts'
+import { limits } from '../limits.ts'
 import type { Timers } from '../ports.ts'
 import { StoreBroken } from '../store/store.ts'
 import { keyOf, type Slot } from './entity-cache.ts'
@@ -58,6 +59,24 @@ export class EntityOpener {
         'a row cannot be parsed: all requests to this entity are refused',
       )
       return new StandIn(slot.name, await this.#remains(slot, isWanted), id, logger)
+    }
+  }
+
+  /**
+   * The entity as far as its first row tells of it; never keep that. Null: it is too late, the term is over, or the row cannot be parsed.
+   * Rejected only if the store has failed. `kind`: of the request, which waits for its turn among the loads.
+   */
+  async glance(slot: Slot, kind: string): Promise<Entity | null> {
+    const { clock, memory } = this.#deps
+    const lateAt = clock.monotonic() + limits.maxWaitAtOwnerMs
+    const rows = await memory.loads.run(kind, async () => {
+      const isWanted = clock.monotonic() <= lateAt && slot.cache.isUnopened(slot)
+      return isWanted ? this.#rows.firstRow(keyOf(slot)) : null
+    })
+    try {
+      return rows && openEntity(slot.name, rows)
+    } catch {
+      return null // `open` finds the same, and deals with it
     }
   }
 

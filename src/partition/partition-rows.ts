@@ -185,6 +185,12 @@ export class PartitionRows {
     return rows.concat(await this.#latest(entity, now - repeatMs, most))
   }
 
+  /** The row of the table `self` with the empty key, if there is one. */
+  async firstRow(entity: Uint8Array): Promise<Row[]> {
+    const gte = join(this.prefix, tableRange(entity, tables.self, tables.self).gte)
+    return (await this.#store.range({ gte, lt: keyAfter(gte) })).map((row) => this.#row(row))
+  }
+
   /** As `Store.verify`, for all rows of an entity. */
   async verify(entity: Uint8Array): Promise<void> {
     const { gte, lt } = tableRange(entity, 0, 0xff)

@@ -40,9 +40,9 @@ const beginAgainMs = 100
 export class Partition {
   readonly id: GroupId
   readonly opensAhead: boolean
+  readonly rows: PartitionRows
   readonly #deps: PartitionDeps
   readonly #group: PartitionGroup
-  readonly #rows: PartitionRows
   readonly #clock: Clock
   readonly #meters: PartitionMeters
   #term: Term = 0
@@ -70,20 +70,20 @@ export class Partition {
     this.#clock = deps.clock
     this.#env = new RuleEnv(deps.limits, deps.listener)
     this.#meters = partitionMeters(deps.metrics)
-    this.#rows = new PartitionRows(deps.id, deps.store, deps.applied, (index) => {
+    this.rows = new PartitionRows(deps.id, deps.store, deps.applied, (index) => {
       this.#group.applied(index)
       this.#memory.entities.settle()
     })
-    this.#opener = new EntityOpener(deps, this.#rows, this.#meters)
+    this.#opener = new EntityOpener(deps, this.rows, this.#meters)
     this.#memory = deps.memory
     this.#queue = new ReleaseQueue(deps.memory, deps.clock, this.#meters.commits)
     this.#entities = this.#newCache()
     this.#facts = new IncomingFacts(deps.id, deps.logger, (it) => this.#evaluate(it))
     this.#sweeper = new Sweeper({
       ...deps,
-      rows: this.#rows,
+      rows: this.rows,
       ask: (name, ask, sink) => this.ask(name, ask, sink),
-      broken: (error) => this.#broken(error),
+      broken: this.#broken,
     })
   }
 
@@ -96,7 +96,7 @@ export class Partition {
   }
 
   applied(): Index {
-    return this.#rows.applied
+    return this.rows.applied
   }
 
   /** Evaluates a client's command. Reads are released in order, too, when they are confirmed. */
@@ -134,10 +134,6 @@ export class Partition {
     return this.#deliveries
   }
 
-  get rows(): PartitionRows {
-    return this.#rows
-  }
-
   // --- called by the group (StateMachine) ---
 
   committed(entries: readonly Entry[]): void {
@@ -149,7 +145,7 @@ export class Partition {
       else isAwaited = true
       done = this.#queue.committed(entry) || done
     }
-    if (entries.length > 0) this.#rows.write(payloads, entries.at(-1)!.index, isAwaited)
+    if (entries.length > 0) this.rows.write(payloads, entries.at(-1)!.index, isAwaited)
     if (done) this.#release()
     if (done && this.#open?.closes === 'after-commit') this.#batch()
   }
@@ -170,7 +166,7 @@ export class Partition {
   /** A snapshot has replaced the rows. Nothing is in memory, because this node is not the owner. */
   restored(): Promise<void> {
     this.#reset('term-changed')
-    return this.#rows.reread()
+    return this.rows.reread()
   }
 
   // --- evaluation ---
@@ -187,7 +183,8 @@ export class Partition {
     const { loads, slice } = this.#memory
     const slot = this.#entities.touch(it.name)
     const askedAt = it.row?.neverLate === true ? Infinity : now
-    if (slot.entity === null) {
+    if (slot.entity === null && it.glances === true) this.#glance(it, slot, now)
+    else if (slot.entity === null) {
       slot.askedAt = Math.max(slot.askedAt, askedAt)
       slot.waiting.push((lateSince) => this.#evaluate(it, lateSince))
       loads.add(it.kind, (done) => this.#load(slot, done))
@@ -299,7 +296,7 @@ export class Partition {
       decided(true)
       return this.#release()
     }
-    const confirmed = this.#rows.hasten() // the answer comes when the index is applied
+    const confirmed = this.rows.hasten() // the answer comes when the index is applied
     this.#group.readIndex((index) => {
       confirmed()
       decided(index !== null)
@@ -315,26 +312,31 @@ export class Partition {
   // --- entities ---
 
   #newCache(): EntityCache {
-    return new EntityCache(this.#memory.entities, () => this.#rows.applied)
+    return new EntityCache(this.#memory.entities, () => this.rows.applied)
   }
 
   /** The store has all its rows: it was not dropped before that, and no term begins before that. */
   #load(slot: Slot, done: () => void): void {
     if (!this.#entities.beginsRead(slot, this.#opener.oldestInTime)) return done()
     const isWanted = (): boolean => slot.cache === this.#entities
-    this.#opener.open(slot, done, isWanted).then(
-      (entity) => {
-        if (entity === null || !isWanted()) return // dropped meanwhile; its waiting tasks were called
-        slot.entity = entity
-        this.#env.opened(entity, this.#clock)
-        slot.cache.reweigh(slot)
-        this.#meters.opened.add()
-        this.#sweeper.noticed(slot.name, entity, this.#lastIndex)
-        runWaiting(slot)
-        this.#memory.entities.settle()
-      },
-      (error: unknown) => this.#broken(error),
-    )
+    this.#opener.open(slot, done, isWanted).then((entity) => {
+      if (entity === null || !isWanted()) return // dropped meanwhile; its waiting tasks were called
+      slot.entity = entity
+      this.#env.opened(entity, this.#clock)
+      slot.cache.reweigh(slot)
+      this.#meters.opened.add()
+      this.#sweeper.noticed(slot.name, entity, this.#lastIndex)
+      runWaiting(slot)
+      this.#memory.entities.settle()
+    }, this.#broken)
+  }
+
+  /** Answers from the first row. Where that fails, the entity is opened after all. */
+  #glance<T extends Outcome | EntityResult>(it: Evaluation<T>, slot: Slot, since: number): void {
+    this.#opener.glance(slot, it.kind).then((entity) => {
+      if (slot.cache.endsGlance(slot) && entity !== null) this.#runRule(it, slot, entity)
+      else this.#evaluate({ ...it, glances: false }, since)
+    }, this.#broken)
   }
 
   // --- a term, from its beginning to its end ---
@@ -348,28 +350,25 @@ export class Partition {
     })
     this.#outbox = outbox
     const deliveries = deliveriesOf(this.#deps, {
-      rows: this.#rows,
+      rows: this.rows,
       meters: this.#meters,
       batchDue: () => void (this.#owned && this.#batch()),
-      broken: (error) => this.#broken(error),
+      broken: this.#broken,
     })
     const read = async (): Promise<boolean> => {
       if (this.#outbox !== outbox) return false // the term ended meanwhile
-      const mail = readMail(this.#deps, this.#rows, outbox, this.#inbox)
+      const mail = readMail(this.#deps, this.rows, outbox, this.#inbox)
       return (await Promise.all([mail, deliveries?.begin()]))[0]
     }
-    this.#rows.whenApplied(this.#lastIndex, () => {
-      this.#memory.loads.run('new-owner', read).then(
-        (isReady) => {
-          if (this.#outbox !== outbox || !isReady) return deliveries?.close()
-          this.#deliveries = deliveries
-          this.#owned = true
-          this.#sweeper.start()
-          this.#deps.listener.owned(this, this.#term)
-          outbox.sendAll()
-        },
-        (error: unknown) => this.#broken(error),
-      )
+    this.rows.whenApplied(this.#lastIndex, () => {
+      this.#memory.loads.run('new-owner', read).then((isReady) => {
+        if (this.#outbox !== outbox || !isReady) return deliveries?.close()
+        this.#deliveries = deliveries
+        this.#owned = true
+        this.#sweeper.start()
+        this.#deps.listener.owned(this, this.#term)
+        outbox.sendAll()
+      }, this.#broken)
     })
   }
 
@@ -393,7 +392,7 @@ export class Partition {
     if (wasOwned) this.#deps.listener.lost(this)
   }
 
-  #broken(error: unknown): void {
+  readonly #broken = (error: unknown): void => {
     if (error instanceof NewerFormat) throw error // it ends the node; otherwise the store has done that
     this.#deps.logger.error({ partition: this.id, error: String(error) }, 'rows cannot be read')
   }

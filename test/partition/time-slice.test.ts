@@ -124,7 +124,7 @@ test.each([
 test('the question on which a lease of logins depends does not wait for its turn', async () => {
   const it = await slow()
   const ask = () => it.partition.ask(actor.uid, { kind: 'serial' }, { released() {}, refused() {} })
-  ask()
+  it.partition.ask(actor.uid, { kind: 'card' }, { released() {}, refused() {} }) // opens the account
   await it.finish()
   for (const name of names(10)) it.ask(name, getDesc)
   const before = it.evaluated()
