@@ -9,6 +9,7 @@ import { agedCommand } from './measurements/aged.ts'
 import { chatsCommand } from './measurements/chats.ts'
 import { crowdCommand } from './measurements/crowd.ts'
 import { onlineCommand } from './measurements/online.ts'
+import { outageCommand } from './measurements/outage.ts'
 import { pushCommand } from './measurements/push.ts'
 import { lightCommand } from './measurements/light.ts'
 import { returnCommand } from './measurements/return.ts'
@@ -29,6 +30,7 @@ try {
     .command(returnCommand)
     .command(crowdCommand)
     .command(onlineCommand)
+    .command(outageCommand)
     .command(scaleCommand)
     .command(agedCommand)
     .command(peersCommand)

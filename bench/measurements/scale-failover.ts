@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { printTable, say } from '../../src/cli/output.ts'
 import { ownCluster } from '../cluster/bench-target.ts'
 import type { BenchTarget } from '../cluster/bench-target.ts'
 import { NodeWatch } from '../cluster/node-metrics.ts'
@@ -70,4 +71,12 @@ export async function failOverAtScale(
     longestMs: rounded(live.max, 0),
     byTimeout: (await watch.look()).byTimeout,
   }
+}
+
+export function showFailovers(all: readonly ScaleFailover[]): void {
+  say('\nAfter kill -9 of a node, from a publish until its author got the message back:')
+  printTable(
+    ['published', 'failed', 'p50 ms', 'p99 ms', 'longest ms', 'elections for lack of heartbeats'],
+    all.map((it) => [it.published, it.failed, it.p50Ms, it.p99Ms, it.longestMs, it.byTimeout]),
+  )
 }

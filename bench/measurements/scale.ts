@@ -20,7 +20,7 @@ import {
 import { publishLoad } from '../peers/publish-load.ts'
 import type { PublishFigures } from '../peers/publish-load.ts'
 import type { Connection } from '../peers/system.ts'
-import { failOverAtScale } from './scale-failover.ts'
+import { failOverAtScale, showFailovers } from './scale-failover.ts'
 import type { ScaleFailover, Talker } from './scale-failover.ts'
 
 export interface ScaleSettings {
@@ -243,20 +243,7 @@ export const scaleCommand = measurement(
             r.failed,
           ]),
         )
-        if (failover === null) return
-        const { published, failed, p50Ms, p99Ms, longestMs, byTimeout } = failover
-        say('\nAfter kill -9 of a node, from a publish until its author got the message back:')
-        printTable(
-          [
-            'published',
-            'failed',
-            'p50 ms',
-            'p99 ms',
-            'longest ms',
-            'elections for lack of heartbeats',
-          ],
-          [[published, failed, p50Ms, p99Ms, longestMs, byTimeout]],
-        )
+        if (failover !== null) showFailovers([failover])
       },
     }
   },
