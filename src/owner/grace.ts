@@ -4,27 +4,10 @@ import type { Cancel, Clock, Timers } from '../ports.ts'
 /** Tasks that run in one go. When a node has died, all its topics are due at the same moment. */
 export const maxDueAtOnce = 64
 
-/** Tasks of all partitions of a node in a second. Each may send news to many, and messages would wait behind those. */
-export const maxDuePerS = 5_000
-
 /** Nodes need so long to report who is there, after a change of owner or a broken link, ms. */
 export const reportMs = 1_000
 
-/** Spreads the tasks of all graces of a node over time, in the order in which they ask. */
-export class GracePace {
-  /** Monotonic ms. */
-  #freeAt = -Infinity
-
-  /** Returns for how many ms so many tasks must wait. Less than one is not worth a timer. */
-  waitFor(tasks: number, now: number): number {
-    const at = Math.max(now, this.#freeAt)
-    this.#freeAt = at + (tasks * 1_000) / maxDuePerS
-    return Math.floor(at - now)
-  }
-}
-
 export interface GraceDeps {
-  readonly pace: GracePace
   readonly clock: Clock
   readonly timers: Timers
   /** How long after the last sign of a user the others learn that the user is offline, ms. */
@@ -99,36 +82,21 @@ export class Grace {
     const [first] = this.#waitingForFirst.size > 0 ? this.#waitingForFirst : this.#waiting
     if (first === undefined) return
     const ms = Math.max(0, first.dueAt - this.#deps.clock.monotonic())
-    this.#timer = this.#deps.timers.after(ms, () => this.#takeTurn())
+    this.#timer = this.#deps.timers.after(ms, () => this.#run())
   }
 
-  #takeTurn(): void {
-    const { clock, timers, pace } = this.#deps
-    const count = this.#due().reduce((sum) => sum + 1, 0)
-    const ms = pace.waitFor(count, clock.monotonic())
-    if (ms === 0) this.#run(count)
-    else this.#timer = timers.after(ms, () => this.#run(count))
-  }
-
-  #run(count: number): void {
-    for (const [queue, waiting] of this.#due().take(count)) {
-      queue.delete(waiting)
-      waiting.task()
-    }
-    this.#timer = null
-    this.#plan()
-  }
-
-  /** Those that may run now, in their order. */
-  *#due(): Generator<[Set<Waiting>, Waiting]> {
+  #run(): void {
     const now = this.#deps.clock.monotonic()
     let left = this.#reporting.size > 0 ? 0 : maxDueAtOnce
     for (const queue of [this.#waitingForFirst, this.#waiting]) {
       for (const waiting of queue) {
-        if (left-- <= 0) return
-        if (waiting.dueAt > now) break
-        yield [queue, waiting]
+        if (left === 0 || waiting.dueAt > now) break
+        left--
+        queue.delete(waiting)
+        waiting.task()
       }
     }
+    this.#timer = null
+    this.#plan()
   }
 }

@@ -9,7 +9,7 @@ import type { Clock, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import type { Events, Interest, PageMessage, Post, Reporting } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
-import { Grace, GracePace, reportMs } from './grace.ts'
+import { Grace, reportMs } from './grace.ts'
 import { OwnerTopic } from './owner-topic.ts'
 import type { OwnerTopicDeps } from './owner-topic.ts'
 
@@ -67,14 +67,12 @@ export class OwnerTopics {
     this.#post = deps.post
     this.#timers = deps.timers
     this.#overhearers = deps.overhearers
-    const pace = new GracePace()
     this.#topicDeps = {
-      pace,
       timers: deps.timers,
       graceMs: deps.graceMs,
       isHeapFull: deps.isHeapFull,
       clock: deps.clock,
-      grace: new Grace({ ...deps, pace }), // of topics whose partition has just been lost
+      grace: new Grace(deps), // of topics whose partition has just been lost
       gathered: (topic) => this.#gather(topic),
       seen: deps.seen,
       endCall: deps.endCall,

@@ -6,7 +6,7 @@ import { maxReports, maxReportsOfNode } from '../../src/edge/reports.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
-import { Grace, GracePace, maxDueAtOnce, maxDuePerS } from '../../src/owner/grace.ts'
+import { Grace, maxDueAtOnce } from '../../src/owner/grace.ts'
 import { maxLoads } from '../../src/partition/entity-memory.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
@@ -228,7 +228,7 @@ test('graces that end together end a few at a time, in their order, and none tha
   const timers = Object.assign(Object.create(time) as VirtualTime, {
     after: (ms: number, task: () => void) => time.after(ms, () => (turn++, task())),
   })
-  const grace = new Grace({ clock: time, timers, graceMs: 100, pace: new GracePace() })
+  const grace = new Grace({ clock: time, timers, graceMs: 100 })
   const ended: [number, number][] = []
   const cancels = Array.from({ length: maxDueAtOnce + 3 }, (_, i) =>
     grace.after(() => ended.push([i, turn])),
@@ -236,23 +236,8 @@ test('graces that end together end a few at a time, in their order, and none tha
   cancels[0]?.()
   time.advance(99)
   expect(ended).toEqual([])
-  time.advance(20)
-  // In the second turn the rest ask when they may go on.
-  expect(ended).toEqual(cancels.slice(1).map((_, i) => [i + 1, i < maxDueAtOnce ? 1 : 3]))
-})
-
-test('the graces of all partitions of a node share one pace, and take turns', () => {
-  const time = new VirtualTime(0)
-  const deps = { clock: time, timers: time, graceMs: 100, pace: new GracePace() }
-  const ended = [0, 0, 0, 0]
-  for (const at of ended.keys()) {
-    const grace = new Grace(deps)
-    for (let n = 0; n < maxDuePerS; n++) grace.after(() => ended[at]!++)
-  }
-  time.advance(100 + 1_000)
-  for (const count of ended) expect(Math.abs(count - maxDuePerS / 4)).toBeLessThan(2 * maxDueAtOnce)
-  time.advance(3_100)
-  expect(ended).toEqual(ended.map(() => maxDuePerS))
+  time.advance(10)
+  expect(ended).toEqual(cancels.slice(1).map((_, i) => [i + 1, i < maxDueAtOnce ? 1 : 2]))
 })
 
 test('the node that becomes the owner reports each of its own topics once', async () => {
