@@ -69,10 +69,14 @@ export class EntityOpener {
   async glance(slot: Slot, kind: string): Promise<Entity | null> {
     const { clock, memory } = this.#deps
     const lateAt = clock.monotonic() + limits.maxWaitAtOwnerMs
-    const rows = await memory.loads.run(kind, async () => {
-      const isWanted = clock.monotonic() <= lateAt && slot.cache.isUnopened(slot)
-      return isWanted ? this.#rows.firstRow(keyOf(slot)) : null
-    })
+    const rows = await new Promise<Row[] | null>((resolve) =>
+      memory.loads.add(kind, (done) => {
+        if (clock.monotonic() <= lateAt && slot.cache.isUnopened(slot))
+          return resolve(this.#rows.firstRow(keyOf(slot)).finally(done))
+        done()
+        resolve(null)
+      }),
+    )
     try {
       return rows && openEntity(slot.name, rows)
     } catch {

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import type { EntityRequest } from '../../src/chat/ask.ts'
 import { tables } from '../../src/chat/tables.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import type { EndTask } from '../../src/limits.ts'
 import { limits } from '../../src/limits.ts'
 import { maxLoads } from '../../src/partition/entity-memory.ts'
@@ -124,6 +125,19 @@ test('nothing is read for a question that would be answered too late', async () 
   await it.settle()
   expect(it.answers).toEqual(['queue-full'])
   expect([reads.mock.calls, it.opens.mock.calls]).toEqual([[], []])
+})
+
+test('questions that are too late do not take the turn of those behind them', async () => {
+  const it = await newOwner()
+  const reads = vi.spyOn(it.partition.rows, 'firstRow')
+  const ends: EndTask[] = []
+  for (let n = 0; n < maxLoads; n++) it.memory.loads.add('others', (end) => void ends.push(end))
+  it.request(serial)
+  it.time.advance(limits.maxWaitAtOwnerMs + 1)
+  it.memory.loads.add('others', () => {})
+  it.request(serial, userIdFromHalves(7, 7))
+  ends[0]!()
+  expect(reads).toHaveBeenCalledOnce()
 })
 
 test('an account that cannot be parsed is refused, as for any request', async () => {
