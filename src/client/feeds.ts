@@ -58,10 +58,7 @@ export class Feeds {
 
   /** There is a new connection: attach everything again. */
   ready(): void {
-    for (const subscription of this.#all()) {
-      // A subscription that was never attached still has its first request waiting.
-      if (subscription.wasAttached) this.#reattach(subscription)
-    }
+    for (const subscription of this.#all()) this.#reattach(subscription)
   }
 
   /** As after a reconnect, for readers who have missed something. */
@@ -167,7 +164,8 @@ export class Feeds {
   }
 
   #reattach(subscription: Subscription, pauseMs?: number): void {
-    if (subscription.isAttached || subscription.isAttaching) return
+    // One that was never attached still has its first request under way, and that decides.
+    if (!subscription.wasAttached || subscription.isAttached || subscription.isAttaching) return
     this.#attach(subscription, (outcome) => {
       if (outcome.kind === 'ok') return
       if (isFinal(outcome)) this.end(subscription, outcome)

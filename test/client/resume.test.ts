@@ -238,6 +238,34 @@ test('a node shuts down during the first attach: no subscription that is attache
   expect(await anna.subscribe('slf')).toMatchObject({ outcome: { kind: 'unknown' } })
 })
 
+test('evicted during the first attach: the topic is not asked for anew, which might make it again', async () => {
+  const pauses: (() => void)[] = []
+  const after = (ms: number, task: () => void) => {
+    if (ms !== 200) return realClientDeps.timers.after(ms, task)
+    pauses.push(task)
+    return () => {}
+  }
+  const timers = { ...realClientDeps.timers, after }
+  const anna = await ready('anna', { deps: { ...realClientDeps, timers } })
+  let describe = () => {}
+  for (const node of nodes) {
+    node.fault = (verb, { id, topic, what }) => {
+      if (verb !== 'get' || what !== 'desc') return undefined
+      const session = [...node.sessions].at(-1)
+      session?.ctrl(undefined, 205, 'evicted', { topic })
+      describe = () => session?.send({ meta: { id, topic, desc: {} } })
+      return 'silent'
+    }
+  }
+  const subscribed = anna.subscribe('slf')
+  await until(() => pauses.length > 0, 'the eviction')
+  pauses[0]!()
+  describe()
+  expect(await subscribed).toMatchObject({ outcome: { kind: 'unknown' } })
+  await anna.history('slf', {}) // behind all that was sent before
+  expect(asked('sub')).toBe(1)
+})
+
 test('timers that come once a minute, as in a hidden tab, do not end a good connection', async () => {
   let [lateMs, tick] = [0, () => {}]
   const clock = { now: Date.now, monotonic: () => performance.now() + lateMs }
