@@ -53,10 +53,12 @@ export async function failOverAtScale(
       if (at !== undefined && sentAt.delete(n)) live.add(performance.now() - at)
     }
   }
+  const run = Date.now() // the same request as in the run before would count as a repetition
   await ownCluster(target).nodes.at(-1)!.process.kill()
   for (let n = 0; n < publishes; n++) {
     const { session, topics } = talkers[n % talkers.length]!
-    const rest = `"topic":"${topics[(n * stride) % topics.length]}","content":"${payload(n, 0)}"`
+    const topic = topics[(n * stride) % topics.length]
+    const rest = `"topic":"${topic}","content":"${payload(n, 0)}${run}"`
     sentAt.set(n, performance.now())
     session.ask((id) => `{"pub":{"id":"${id}",${rest}}}`).catch(() => refused.add(n))
     await pause(everyMs)
