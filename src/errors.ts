@@ -276,13 +276,13 @@ const ctrlTexts = new Map([
 ])
 
 /**
- * Why the owner of a partition did not carry out a request. `not-owner`, `queue-full` and
- * `disk-full`: nothing happened. `term-changed`: the node lost the leadership meanwhile, so it may or may not have
- * happened.
+ * Why the owner of a partition did not carry out a request. `not-owner`, `queue-full`, `disk-full` and `denied` (the
+ * login was revoked): nothing happened. `term-changed`: the node lost the leadership meanwhile, so it may or may not
+ * have happened.
  */
 export type OwnerError = Extract<
   ErrorCode,
-  'not-owner' | 'queue-full' | 'disk-full' | 'term-changed' | 'internal'
+  'not-owner' | 'queue-full' | 'disk-full' | 'denied' | 'term-changed' | 'internal'
 >
 
 /**

@@ -42,7 +42,7 @@ export type ScheduleRequest =
   /** Sends some whose time has come. → SentScheduled */
   | { readonly kind: 'send-scheduled' }
 
-/** If the owner knows that this login was revoked, it answers with a CtrlPart of 403, as for a command. Owners up to 0.3.34 do not. */
+/** If the owner knows that this login was revoked, it refuses as `denied`. Owners up to 0.4.3 answer with a CtrlPart of 403, those up to 0.3.34 do not look. */
 export interface OfSession {
   readonly sentBy?: { readonly uid: UserId; readonly serial: number; readonly sid: SessionId }
 }

@@ -204,7 +204,7 @@ export class Calls {
       call.isDoubtful ||= why === 'term-changed' || why === 'internal'
       return
     }
-    if (why === 'queue-full' || why === 'disk-full' || why === 'internal') {
+    if (why !== 'not-owner' && why !== 'term-changed') {
       this.#remove(call)
       // This attempt changed nothing, but an earlier one may have been carried out.
       return call.caller.failed(why !== 'internal' && call.isDoubtful ? 'no-answer' : why)

@@ -176,8 +176,7 @@ function messagesIn(
   if (answer instanceof Unanswered) return answer
   // Owners of an earlier version answer null: they keep none.
   if (answer === null) return []
-  // The login was revoked, and this node has not heard of it. It refuses in the same way when its lease is over.
-  return 'code' in answer ? new Unanswered('no-owner') : answer
+  return 'code' in answer ? new Unanswered('denied') : answer // as owners up to 0.4.3 refuse a revoked login
 }
 
 function bytesOf(messages: readonly ScheduledMessage[]): number {

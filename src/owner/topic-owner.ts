@@ -237,7 +237,7 @@ export class TopicOwner implements PartitionListener {
     const [, call, topic, uid, level, sid] = m
     const partition = this.#ownerIn(pubTermOf(m), topic, from, call, true)
     if (partition === null) return
-    if (this.#revocations.refuses(uid, sid, m[14])) return this.#deny(from, call, partition)
+    if (this.#revocations.refuses(uid, sid, m[14])) return this.#refuse(from, call, topic, 'denied')
     const actor: Actor = { uid, level, sid, node: from, asChan: false, attached: true }
     this.#talk.one(call, topic, partition, actor, pubCommandOf(m))
   }
@@ -281,7 +281,7 @@ export class TopicOwner implements PartitionListener {
     if (partition === null) return
     const by = 'sentBy' in ask ? ask.sentBy : undefined
     if (by !== undefined && this.#revocations.refuses(by.uid, by.sid, [null, by.serial]))
-      return void this.#post(from, [topicKinds.entityResponse, call, replies.denied])
+      return this.#refuse(from, call, entity, 'denied')
     if (ask.kind === 'audit-list') return this.#reads.audit({ from, call, partition }, entity, ask)
     if (ask.kind === 'hidden-messages')
       return this.#reads.hiddenMessages({ from, call, partition }, entity)

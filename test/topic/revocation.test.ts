@@ -5,6 +5,7 @@ import { grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
+import { LateLinks } from './late-links.ts'
 import { account, Client, partitions, World } from './world.ts'
 
 /** Ids that live in different partitions, so that one can be cut off without the other. */
@@ -139,6 +140,29 @@ describe('a node that cannot hear of it', () => {
     expect(phone.revocations).toMatchObject([{ uid: anna, closed: true }])
   })
 })
+
+test.for(['now', 'later'])(
+  'a message for %s that was stored is not answered with 403 because its login is revoked before it comes again',
+  async (when) => {
+    world.groupOf(room).elect(3)
+    await world.settle()
+    expect((await phone.sub(room)).code).toBe(200)
+    const late = new LateLinks(world)
+    late.hold(3, 2)
+    late.hold(1, 2)
+    const message = { producer: '', n: 0, hash: 0, head: null, content: '1', noecho: true }
+    const idempotencyKey = { key: '0123456789abcdef', request: 1 }
+    const later = { sendAt: world.time.now() + 60_000, idempotencyKey }
+    const id = phone.send(room, { kind: 'pub', ...message, ...(when === 'later' && later) })
+    await world.settle(100)
+    await settled(order({ kind: 'set-state', state: 'susp' }))
+    late.reset(3, 2)
+    late.release(3, 2)
+    await world.settle(500)
+    expect(phone.revocations).toEqual([])
+    expect(phone.answer(id)).toMatchObject({ code: 504 })
+  },
+)
 
 test('with a longer lease people go on while their partition has no owner, and no longer', async () => {
   const patient = await new World(3, 60_000).start(1)
