@@ -277,7 +277,7 @@ export class Logins {
   }
 
   async #askAbout(lease: Lease, account: Account): Promise<void> {
-    const { uid } = account
+    const { uid, serial: known } = account
     const { gaps } = lease
     const askedAt = this.#clock.monotonic()
     lease.askedAt = askedAt
@@ -285,11 +285,13 @@ export class Logins {
     lease.asking++
     const serial = await this.#ask(uid, { kind: 'serial' })
     lease.asking--
-    if (serial instanceof Unanswered) {
+    // "Closed" has no serial. So nobody knows whether that was before or after what this node has learnt meanwhile.
+    const isUnclear = serial === 0 && !account.isClosed && account.serial !== known
+    if (serial instanceof Unanswered || isUnclear) {
       // The timer asks again.
       lease.asked.delete(uid)
       if (lease.accounts.has(uid)) lease.unsure.add(uid)
-      if (serial.why === 'internal') this.#giveUp(account)
+      if (serial instanceof Unanswered && serial.why === 'internal') this.#giveUp(account)
       return
     }
     // Null comes from a node that does not know this request yet, because accounts are never

@@ -57,6 +57,28 @@ test('who deletes their account is not closed a second time while they wait for 
   expect(own.told).toMatchObject([{ by: 'own' }])
 })
 
+test.for([
+  ['is open again: its new login stays', 3, []],
+  ['is closed again: that is found by asking', 0, [{ serial: 4, closed: true }]],
+] as const)(
+  'an answer "closed" comes behind the news of a later serial, and the account %s',
+  async ([, truth, told]) => {
+    const { logins, serials, session, pass, renew } = node(100)
+    const [old, fresh] = [session('old', 1), session('new', 3)]
+    logins.begin(old)
+    serials.set(uid, 0)
+    await pass(1_000) // the first renewal has just asked
+    logins.begin(fresh)
+    await pass(100)
+    serials.set(uid, truth)
+    await renew()
+    await pass(100)
+    expect(old.told).toHaveLength(1)
+    expect(fresh.told).toMatchObject(told)
+    expect(logins.isVoid(uid, 3, 'another')).toBe(truth === 0)
+  },
+)
+
 test('an old login is refused after a newer one has shown that it is revoked', () => {
   const { logins, session } = node()
   expect(logins.begin(session('new', 2))).toBe(true)
