@@ -12,8 +12,8 @@ export class Keeper extends App {
   isInDoubt = false
   /** It comes as a reader of the channel, until it is told that it is a member. */
   asChan = false
-  /** It has learnt as such who has written. */
-  knowsAuthor = false
+  /** The names of the topic under which it has learnt, as such, who has written. */
+  readonly #authorsIn = new Set<string>()
   answered = (_asked: Command, _code: number): void => {}
   /** With the message that each replaces. */
   readonly #edits = new Map<number, number>()
@@ -49,6 +49,11 @@ export class Keeper extends App {
     for (const [, frame] of this.kept.splice(0)) this.take(frame, undefined)
   }
 
+  /** It has learnt as a reader who has written. After a gap, the messages of a new member may come before that news. */
+  get knowsAuthor(): boolean {
+    return this.#authorsIn.has('chn') || (this.asChan && this.#authorsIn.size > 0)
+  }
+
   override ease(): void {
     this.sendKept()
     super.ease()
@@ -57,7 +62,7 @@ export class Keeper extends App {
   protected override take({ data, pres, meta, ctrl }: any, asked: Command | undefined): void {
     if (data !== undefined) {
       this.shown.add(data.seq)
-      this.knowsAuthor ||= this.asChan && data.from !== undefined
+      if (this.asChan && data.from !== undefined) this.#authorsIn.add(data.topic.slice(0, 3))
       if (data.head !== undefined) this.#edits.set(data.seq, Number(data.head.replace.slice(1)))
       this.brought.set(data.seq, reactionsText(data.react))
       this.#last = Math.max(this.#last, data.seq)

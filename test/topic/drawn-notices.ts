@@ -184,7 +184,10 @@ class Notices implements Story {
       else if (at < this.#now - ms) wrong(`${this.#now - at} ms after ${what}`)
     }
     const stays = this.#stays.filter(({ phone, uid }) => phone === device.id && uid === user)
-    check('the end of the login', Math.max(...stays.map(({ endedAt }) => endedAt)), deviceMs)
+    // While an account does not answer, a notice that has waited leaves without its text (operating/push.md).
+    const isUnasked = (this.#outside.silentAt.get(user) ?? -Infinity) > this.#now - 2 * deviceMs
+    const lateMs = notice.text === '' && isUnasked ? Infinity : deviceMs
+    check('the end of the login', Math.max(...stays.map(({ endedAt }) => endedAt)), lateMs)
     if (said.from === user) wrong('which is their own')
     if (notice.text === '') return
     if ((notice.content ?? notice.text) !== said.text) wrong(`as ${notice.text}`)

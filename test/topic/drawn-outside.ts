@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Ajv } from 'ajv'
 import { onTestFinished, vi } from 'vitest'
+import { Hub } from '../../src/edge/hub.ts'
 import { HttpSender } from '../../src/hooks/http-sender.ts'
 import type { HttpAnswer } from '../../src/hooks/http-sender.ts'
 import { deliverySideOf } from '../../src/node/delivery-side.ts'
@@ -44,6 +45,8 @@ export class Outside {
   #mood: (typeof moods)[number]
   /** When a node has last forgotten the notices that it had parked. */
   forgotAt = 0
+  /** When push last got no answer from each entity. */
+  readonly silentAt = new Map<string, number>()
 
   constructor(world: World, dice: Dice, option: Way, hear: (it: Outward) => void) {
     this.#world = world
@@ -115,6 +118,11 @@ export class Outside {
     const world = this.#world
     const { topics, outside } = world.node(index)
     const { hub, owner, overhearers } = topics
+    hub.askIfReadable = (...question) => {
+      const asked = Hub.prototype.askIfReadable.apply(hub, question)
+      void asked.then((it) => it === undefined && this.silentAt.set(question[0], world.time.now()))
+      return asked
+    }
     const { side: before, hearers = [] } = this.#sides.get(index) ?? {}
     const others = overhearers.filter((it) => !hearers.includes(it))
     overhearers.splice(0, Infinity, ...others)
