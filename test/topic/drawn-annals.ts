@@ -48,9 +48,10 @@ export class Annals {
       topics.overhearers.push((name, event) => name === topic && this.#follow(event))
   }
 
-  /** A message may stay a 32nd of its time too long. */
+  /** A message may stay a 32nd of its time too long. Any node may be the owner, also the one whose clock is behind. */
   mustBeGone(seq: number): boolean {
-    return this.#isDeleted(seq) || this.#isOver(seq, 33 / 32, this.#world.time.now())
+    const now = Math.min(...this.#world.nodes.map(({ clock }) => clock.now()))
+    return this.#isDeleted(seq) || this.#isOver(seq, 33 / 32, now)
   }
 
   mayBeGone(seq: number): boolean {
