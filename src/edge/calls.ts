@@ -25,8 +25,8 @@ export type AnswerVerdict = 'done' | 'more' | 'again'
 
 /** Who makes a call, and hears what becomes of it. `isDoubtful`: an earlier attempt may have been carried out. */
 export interface OwnerCaller {
-  /** Makes the message of one attempt. `call`: the number of the attempt. */
-  make(call: number, isDoubtful: boolean): TopicMessage
+  /** Makes the message of one attempt. `call`: the number of the attempt. `term`: that of the owner to which it goes. */
+  make(call: number, isDoubtful: boolean, term: Term): TopicMessage
   /** `isLast`: it answers the latest attempt. `deadline`: monotonic ms. */
   answered(m: TopicMessage, isLast: boolean, isDoubtful: boolean, deadline: number): AnswerVerdict
   failed(why: ErrorCode): void
@@ -287,7 +287,7 @@ export class Calls {
   #send(call: Call, owner: NodeIndex): void {
     if (call.sentTo !== 0) call.isDoubtful = true
     if (call.everSent) this.#renumber(call)
-    call.isRefused = !this.#post(owner, call.caller.make(call.id, call.isDoubtful))
+    call.isRefused = !this.#post(owner, call.caller.make(call.id, call.isDoubtful, call.lane.term))
     if (call.isRefused) return this.#holdBack(call)
     if (call.everSent) this.#resent.add()
     sometimes(call.everSent, 'topic: a call was sent again to another owner')

@@ -316,7 +316,7 @@ export class Hub implements Topics {
     const forMs = until === undefined ? requestDeadlineMs : until - this.#clock.monotonic()
     return new Promise((resolve) => {
       const caller: OwnerCaller = {
-        make: (call) => [topicKinds.entityRequest, call, entity, ask],
+        make: (call, _isDoubtful, term) => [topicKinds.entityRequest, call, entity, ask, term],
         answered: (m) => {
           if (m[0] === topicKinds.entityResponse) resolve(m[2])
           return 'done'

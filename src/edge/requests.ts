@@ -94,7 +94,7 @@ export class Requests {
     const settle = this.#awaitOwnNews(from, request)
     const partition = partitionOf(request.topic, this.#count)
     const caller: OwnerCaller = {
-      make: (call, isDoubtful) => [
+      make: (call, isDoubtful, term) => [
         topicKinds.request,
         call,
         request.topic,
@@ -108,7 +108,7 @@ export class Requests {
         ],
         awaited?.command ?? marked(command, isDoubtful || isDoubted),
         limits.historyPageBytes,
-        this.#calls.termOf(partition),
+        term,
       ],
       answered: (m, _isLast, isDoubtful) => {
         const doubt = isDoubtful || isDoubted

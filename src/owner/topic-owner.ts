@@ -276,8 +276,8 @@ export class TopicOwner implements PartitionListener {
     })
   }
 
-  #ask(from: NodeIndex, [, call, entity, ask]: EntityRequestMessage): void {
-    const partition = this.#owner(entity, from, call, isGrowing(ask))
+  #ask(from: NodeIndex, [, call, entity, ask, term]: EntityRequestMessage): void {
+    const partition = this.#ownerIn(term, entity, from, call, isGrowing(ask))
     if (partition === null) return
     const by = 'sentBy' in ask ? ask.sentBy : undefined
     if (by !== undefined && this.#revocations.refuses(by.uid, by.sid, [null, by.serial]))
@@ -339,7 +339,7 @@ export class TopicOwner implements PartitionListener {
 
   /**
    * As `#owner`, but refuses a call that was meant for an earlier term. Its node may have given it up, and told an owner in
-   * between what came next: that somebody has gone, or a later publish (P2). A node that still waits asks again.
+   * between what came next: that somebody has gone, that a key is revoked, or a later publish (P2). A node that still waits asks again.
    */
   #ownerIn(term: Term | undefined, name: string, from: NodeIndex, call: number, grows = false) {
     const partition = this.#owner(name, from, call, grows)

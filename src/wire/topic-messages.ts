@@ -274,7 +274,8 @@ export type CatchUp = readonly [
   /** As in a request. */
   pageBytes?: number,
 ]
-export type EntityRequestMessage = readonly [32, call: number, entity: string, ask: EntityRequest]
+/** Nodes up to 0.4.3 neither name the term for which it is meant, nor look at it. */
+export type EntityRequestMessage = readonly [32, call: number, entity: string, EntityRequest, Term?]
 export type EntityResponseMessage = readonly [33, call: number, answer: EntityResponse]
 export type OutboxBatch = readonly [
   34,

@@ -199,7 +199,7 @@ test('of many changes that wait for their turn the owner is told only the last',
   const answers: OwnerCaller['answered'][] = []
   const sent: TopicMessage[] = []
   const begin: Calls['begin'] = (_partition, caller) => {
-    sent.push(caller.make(0, false))
+    sent.push(caller.make(0, false, 0))
     answers.push(caller.answered.bind(caller))
   }
   const watchCalls = new WatchCalls({
