@@ -44,6 +44,8 @@ class Chronicle {
   /** The last message when something has last happened to each user's rights, or to those of all (''). */
   readonly #changed = new Map<UserId | '', number>()
   readonly #deleted = new Set<number>()
+  /** Who has been a member since the topic was last deleted. */
+  readonly entered = new Set<UserId>()
 
   constructor(world: World, topic: TopicName) {
     const truth = new Truth()
@@ -63,6 +65,8 @@ class Chronicle {
   #follow(event: TopicEvent): void {
     if (event.kind === 'modes' || event.kind === 'evict') this.#changed.set(event.uid, this.last)
     if (event.kind === 'closed' || event.kind === 'visits-end') this.#changed.set('', this.last)
+    if (event.kind === 'modes' && event.member) this.entered.add(event.uid)
+    if (event.kind === 'closed') this.entered.clear()
     if (event.kind !== 'pres') return
     for (const { low, hi = low + 1 } of event.delseq ?? [])
       for (let seq = low; seq < hi; seq++) this.#deleted.add(seq)
@@ -158,20 +162,29 @@ class Fates implements Story {
     const owners = people.filter(({ mode }) => (mode & O) !== 0).map(({ uid }) => uid)
     const owner = facts === null || facts.owner === nobodyOf(topic) ? '' : facts.owner
     if (owners.join() !== owner) found.push(`the owner is ${owner}, and ${owners.join()} have O`)
-    const isFrozen = people.some(
-      ({ uid, state }) => state === 'susp' && (uid === owner || kindOf(topic) === 'p2p'),
-    )
+    const codes = this.#codesOfWriter(people, owner)
     const writers = people.filter(({ mode }) => (mode & W) !== 0).map(({ uid }) => uid)
     const writer = this.#apps.find((app) => app.isIn(topic) && writers.includes(app.uid))
     const heard = this.#chronicle.last
     writer?.publish(topic, 'all is quiet', false)
     await pass(world, 0)
-    if (writer !== undefined && writer.told !== (isFrozen ? 403 : 202))
+    if (writer !== undefined && !codes.includes(writer.told))
       found.push(`${writer.sid} writes and is told ${writer.told}`)
     const isNew = this.#chronicle.last > heard
     // A message brings back who has left a chat of two.
     for (const uid of this.#uids) found.push(...this.#wrongsOf(await this.#standing(uid), isNew))
     return found
+  }
+
+  /** A chat of two may not know the state of somebody who has never been in it (protocol.md). */
+  #codesOfWriter(people: readonly Standing[], owner: string): number[] {
+    const isChat = kindOf(this.#topic) === 'p2p'
+    const suspended = people.filter(
+      ({ uid, state }) => state === 'susp' && (isChat || uid === owner),
+    )
+    if (suspended.length === 0) return [202]
+    const isKnown = !isChat || suspended.some(({ uid }) => this.#chronicle.entered.has(uid))
+    return isKnown ? [403] : [202, 403]
   }
 
   /** What administrators do. */

@@ -18,6 +18,8 @@ export class Keeper extends App {
   /** With the message that each replaces. */
   readonly #edits = new Map<number, number>()
   #last = 0
+  /** While the page of an `enter` is under way: the last message before it. Later ones may have come, and leave a hole. */
+  #beforePage: number | undefined
   #clear = 0
   #mrrid = 0
 
@@ -25,7 +27,7 @@ export class Keeper extends App {
   follow(before: Keeper): this {
     for (const seq of before.shown) this.shown.add(seq)
     this.isInDoubt = before.isInDoubt
-    this.#last = before.#last
+    this.#last = before.#beforePage ?? before.#last
     this.#clear = before.#clear
     return this
   }
@@ -79,6 +81,9 @@ export class Keeper extends App {
     if (asked === undefined || ctrl === undefined) return
     if (asked.kind === 'del' && asked.delseq !== undefined && ctrl.code === 200)
       this.#delete(this.#withEdits(asked.delseq[0]!.low), ctrl.params.del)
+    if (asked.kind === 'sub' && ctrl.code === 200)
+      this.#beforePage = (asked.get?.data?.since ?? 1) - 1
+    if (asked.kind === 'sub' && ctrl.params?.what === 'data') this.#beforePage = undefined
     if (asked.kind === 'sub' && ctrl.code >= 500) this.isInDoubt = true
     if (asked.kind === 'sub' && ctrl.code === 303) this.asChan = false
     this.answered(asked, ctrl.code)
