@@ -1,4 +1,5 @@
 import type { EntityRequest } from '../chat/ask.ts'
+import { rowOfRequest } from '../chat/entity-requests.ts'
 import { Unanswered, type Topics } from '../edge/topics.ts'
 import { limits } from '../limits.ts'
 import type { SessionDeps } from './session-deps.ts'
@@ -31,8 +32,11 @@ async function repeat(
 ): Promise<void> {
   const until =
     clock.monotonic() + (owed.hasRoomFor(entity) ? maxInsistingMs : limits.requestDeadlineMs)
+  // The edge does not send such a request again if its answer is lost. It would wait for all the time that it is given.
+  const attemptMs = rowOfRequest(request).repeat === 'once' ? limits.requestDeadlineMs : Infinity
   for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, maxPauseMs)) {
-    const answer = await topics.order(entity, request, until)
+    const end = Math.min(until, clock.monotonic() + attemptMs)
+    const answer = await topics.order(entity, request, end)
     if (!(answer instanceof Unanswered)) return
     const { why } = answer
     if (why === 'internal' || clock.monotonic() + pauseMs >= until) {

@@ -17,6 +17,7 @@ import type { SessionOptions } from '../../src/session/session-options.ts'
 import type { Session } from '../../src/session/session.ts'
 import { invitationHash, SignUpPolicy } from '../../src/session/sign-up.ts'
 import { VirtualEdge } from '../session/virtual-edge.ts'
+import { truthOf } from './drawn-links.ts'
 import { LateLinks } from './late-links.ts'
 import { account, Client, World } from './world.ts'
 
@@ -300,3 +301,24 @@ test.for(['its provider refuses the link', 'it is made too late'])(
     expect(await order(uid, { kind: 'card' })).toMatchObject({ state: 'del' })
   },
 )
+
+test('also if the owner to which that goes has lost the account, and cannot say so', async () => {
+  const world = await new World(3).start(1)
+  const late = new LateLinks(world)
+  const { deps } = new VirtualEdge(world, world.node(2))
+  const uid = userIdFromHalves(3, 1)
+  const link = async (): Promise<Refusal> => {
+    late.cut(1, 2)
+    late.hold(3, 2)
+    world.groupOf(uid).elect(3)
+    late.mend(2, 1)
+    return refusal('taken')
+  }
+  const mint = { ...deps.mint, user: () => uid }
+  void personOf(forRequest({ ...deps, mint }), { isDisabled: false, profile: {}, link })
+  await world.settle()
+  late.mend(1, 2)
+  late.release(3, 2)
+  await world.settle(limits.requestDeadlineMs + 500)
+  expect(await truthOf(world, uid, { kind: 'card' })).toMatchObject({ state: 'del' })
+})
