@@ -203,6 +203,7 @@ export class FanOut {
     const sessions = only === undefined ? this.#sessions.values() : this.#sessions.ofUser(only)
     for (const attachment of sessions) {
       if (!attachment.hold(event)) this.toSession(attachment, event)
+      else if (event.kind === 'pres' && isOfNewRow(event)) attachment.hold(fetchAgain(event))
     }
   }
 
@@ -316,6 +317,19 @@ export class FanOut {
   #place(onMe: boolean): string {
     return onMe ? `me ${this.#name}` : this.#name
   }
+}
+
+/** True for the `acs` on `me` that tells of a topic which has entered the list. */
+function isOfNewRow({ unlessAttachedTo }: PresEvent): boolean {
+  return unlessAttachedTo !== undefined
+}
+
+/**
+ * Such an `acs` has the rights with which the user came, and may be late. A session that is just coming gets it behind a list that
+ * may have newer ones, and its watch asks only for changes since the `{sub}`. So apps must fetch the row.
+ */
+function fetchAgain({ act: _act, dacs: _dacs, ...news }: PresEvent): PresEvent {
+  return { ...news, what: 'upd' }
 }
 
 /** True if an older list or description says otherwise. */

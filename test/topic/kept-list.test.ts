@@ -260,3 +260,31 @@ test('who has left an open group gets no row of it, although they could visit it
   await world.settle()
   expect(await get()).toMatchObject({ code: 204 })
 })
+
+test('rights that are told late, while an app comes to `me`, are not the last word', async () => {
+  const { world, anna, ben, app } = await scene()
+  app.gone()
+  await ben.ask(group, quit)
+  await world.settle()
+  const letGo = delay(world, (message) => message[0] === topicKinds.outbox)
+  for (const mode of ['JRWP', 'JRP']) {
+    anna.send(group, { kind: 'set', sub: { user: ben.uid, mode } })
+    await world.settle()
+  }
+  // The list takes the invitation just before the {sub}, and both commit together.
+  const raft = world.groupOf(ben.uid)
+  raft.commits = false
+  void letGo()
+  const later = app.beside('later')
+  later.send(meTopic(ben.uid), { kind: 'sub', get: { what: ['sub'] } })
+  await world.settle(20)
+  raft.commits = true
+  raft.commit()
+  await world.settle()
+  const told = later.got.filter(({ meta, pres }) => meta !== undefined || pres?.src === group)
+  expect(told).toMatchObject([
+    { meta: { sub: [{ topic: anna.uid }, { topic: group, acs: { given: 'JRP' } }] } },
+    { pres: { what: 'acs', dacs: { given: 'JRWP' } } },
+    { pres: { what: 'upd' } },
+  ])
+})
