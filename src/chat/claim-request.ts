@@ -14,7 +14,7 @@ export type ClaimRequest =
       readonly epoch: number
       /** The name of a device, whose epochs are times. Whoever claimed it earlier has it no longer; up to 0.3.28: also later. */
       readonly takesOver?: true
-      /** With `takesOver`: the time of who asks, ms. A claim with a time after that does not count as later. */
+      /** With `takesOver`: the time of who asks, ms. A claim with a time after that does not count as later. Without it a free name refuses an old claim. */
       readonly now?: number
       /** That holder has answered `alias-or-end`: what it claimed before this epoch is void. Owners up to 0.3.8 ignore it. */
       readonly takesFrom?: { readonly holder: UserId | TopicName; readonly before: number }

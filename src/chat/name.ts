@@ -1,6 +1,7 @@
 import { sometimes, unreachable } from '../assert.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
+import { limits } from '../limits.ts'
 import { isRequestOf } from './entity-requests.ts'
 import type { EntityResponse, EntityRequest, LoginRecord } from './ask.ts'
 import { erasedEpoch } from './claim-request.ts'
@@ -181,6 +182,9 @@ export class Name implements Entity {
       (!held.restores || takesFrom.before === erasedEpoch)
     // A claim that has travelled for long must not undo a later login. An epoch in the future is that of a wrong clock.
     if (takesOver && epoch < claimed && claimed <= Math.min(now, ask.now ?? now)) return 'later'
+    // A free name cannot tell whether there was one. A node that still waits for so old a claim sends it again, with its time.
+    const mayBeGivenUp = ask.now === undefined && epoch <= now - limits.requestDeadlineMs
+    if (takesOver && held === null && mayBeGivenUp) return 'later'
     if (held !== null && !takesOver && !isVoid) return 'taken'
     this.#set({ holder, epoch, ...(restores && { restores }) })
     return 'ok'

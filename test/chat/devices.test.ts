@@ -5,11 +5,9 @@ import type { UserId } from '../../src/ids/user-id.ts'
 import { anna, ben, people, team } from './world.ts'
 import type { World } from './world.ts'
 
-let at = 0
-
 /** As a session does after a login (session/devices.ts). */
 function register(w: World, uid: UserId, id = 'phone', sid = 'one'): Device {
-  const device: Device = { id, platform: 'android', lang: 'en', at: ++at, sid }
+  const device: Device = { id, platform: 'android', lang: 'en', at: ++w.now, sid }
   const claim = { kind: 'name-claim', holder: uid, epoch: device.at, takesOver: true } as const
   expect(w.ask(deviceName(id), claim)).toBe('ok')
   expect(w.ask(uid, { kind: 'device-add', device })).toBe(true)

@@ -30,6 +30,34 @@ test.for<[string, Pick<Device, 'id' | 'keys'>, number, UserId]>([
   expect(await isDeviceOf(topics, holder, device)).toBe(true)
 })
 
+test('a claim that was given up does not bring a user back to a phone on which the next one has logged out', async () => {
+  const w = people()
+  const ask = async (entity: string, request: EntityRequest) => w.ask(entity, request)
+  const device: Device = { id: 'phone', platform: '', lang: '', at: w.now, sid: '' }
+  const held: Parameters<typeof ask>[] = []
+  const order: Topics['order'] = async (entity, request) => {
+    held.push([entity, request])
+    return new Unanswered('no-answer')
+  }
+  await claimDevice({ order }, { uid: anna, serial: 1 }, device)
+  for (const uid of [anna, ben]) {
+    w.now += 3_000
+    await claimDevice({ order: ask }, { uid, serial: 1 }, { ...device, at: w.now })
+  }
+  await ask(ben, { kind: 'device-remove', id: 'phone' })
+  await ask(...held[0]!)
+  expect(await isDeviceOf({ ask }, anna, device)).toBe(false)
+})
+
+test('a node whose clock is an hour behind can claim a phone that nobody has', async () => {
+  const w = people()
+  const ask = async (entity: string, request: EntityRequest) => w.ask(entity, request)
+  const clock = { now: () => w.now - 3_600_000, monotonic: () => 0 }
+  const device: Device = { id: 'phone', platform: '', lang: '', at: clock.now(), sid: '' }
+  await claimDevice(despiteClocks({ order: ask }, clock), { uid: anna, serial: 1 }, device)
+  expect(await isDeviceOf({ ask }, anna, device)).toBe(true)
+})
+
 test.for([
   ['leaves a later login', 0, true],
   ['ends a login whose clock was ahead', 3_600_000, false],
