@@ -139,7 +139,9 @@ class Notices implements Story {
     const from = skewOf(this.#world) > 0 ? 0 : this.#now
     const rivals = earlier.filter((it) => (this.#underWay.get(it) ?? -1) >= from)
     const order = async (entity: string, request: EntityRequest, until?: number) => {
+      const revived = request.kind === 'device-add' ? this.#revive(stay) : []
       const answer = await hub.order(entity, request, until)
+      if (answer === null) this.#end(revived)
       if (request.kind === 'device-add' && answer === true) {
         stay.registeredAt = this.#now
         this.#end(earlier.filter((it) => it.uid !== uid && !rivals.includes(it)))
@@ -158,6 +160,16 @@ class Notices implements Story {
     this.#underWay.set(stay, this.#now)
     sockets.add(() => [Object.assign(session, { hasEnded: true }), this.#underWay.delete(stay)])
     void tellDevice(session)?.then(() => this.#underWay.delete(stay))
+  }
+
+  /** A login whose node still waits for its claim may count behind the next one and its log-out (docs/internals/push.md). */
+  #revive(stay: Stay): Stay[] {
+    const later = this.#stays.slice(this.#stays.indexOf(stay) + 1)
+    if (!later.some(({ phone, session }) => phone === stay.phone && session.device === ''))
+      return []
+    const revived = { ...stay, endedAt: Infinity, isInDoubt: true }
+    this.#stays.unshift(revived)
+    return [revived]
   }
 
   #logOut(phone: string): void {
