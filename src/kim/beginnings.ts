@@ -1,5 +1,6 @@
 import type { MeRow } from '../chat/ask.ts'
 import { maxOfChat } from './found-messages.ts'
+import { timeIn } from './message-id.ts'
 
 export interface Beginning {
   /** Behind which message the stream begins. */
@@ -8,14 +9,23 @@ export interface Beginning {
   readonly old: { readonly upTo: number; readonly before: number } | null
 }
 
+interface FirstIndex {
+  /** From which time on it lists, ms. */
+  readonly since: number
+  /** The number that the client has named. */
+  readonly after: bigint
+  /** The last message of each chat in the user's list. */
+  readonly lasts: Map<string, number>
+}
+
 /**
  * Where the streams of a connection begin. News on `me` may name only the last of several messages, or come too late. The
  * received mark does not tell what this client lacks, because the user's other devices raise it. So a stream goes on from the index.
  */
 export class Beginnings {
   readonly #loggedInAt: number
-  /** The first index: from which time on it lists, ms, and the last message of each chat in the user's list. Null: there was none. */
-  #index: { readonly since: number; readonly lasts: Map<string, number> } | null = null
+  /** Null: there was none. */
+  #index: FirstIndex | null = null
 
   /** `loggedInAt`: by the clock of an owner, ms. */
   constructor(loggedInAt: number) {
@@ -23,13 +33,23 @@ export class Beginnings {
   }
 
   /** An index begins with these chats. */
-  listed(topics: readonly string[], since: number): void {
-    this.#index ??= { since, lasts: new Map(topics.map((topic) => [topic, notYet])) }
+  listed(topics: readonly string[], since: number, after: bigint): void {
+    this.#index ??= { since, after, lasts: new Map(topics.map((topic) => [topic, notYet])) }
   }
 
   /** It has found the last message of one of them. */
   reached(topic: string, seq: number): void {
     if (this.#index?.lasts.get(topic) === notYet) this.#index.lasts.set(topic, seq)
+  }
+
+  /**
+   * True if the index has left the message out because of the client's number, and it is older than the login. Late news may
+   * name such a one. The times are those of different clocks, so they alone would also hold back new messages.
+   */
+  isPassed(topic: string, seq: number, id: bigint): boolean {
+    if (this.#index === null || this.#index.after === 0n) return false
+    const { after, lasts } = this.#index
+    return id <= after && seq <= (lasts.get(topic) ?? 0) && timeIn(id) < this.#loggedInAt
   }
 
   /** `latest`: the stream must bring all behind this message. */

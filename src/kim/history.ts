@@ -8,13 +8,13 @@ import type { CtrlObject, DataObject, ProtocolServices } from '../session/client
 import { askAgain, isPassing, liveCursor } from '../session/translated-client.ts'
 import type { TranslatedClient } from '../session/translated-client.ts'
 import { Beginnings } from './beginnings.ts'
-import type { Beginning } from './beginnings.ts'
 import { cutTo, kimContentOf, convertedTo, withoutContent } from './contents.ts'
 import type { KimContent } from './contents.ts'
 import { FoundMessages, maxFound, maxOfChat } from './found-messages.ts'
 import type { FoundMessage } from './found-messages.ts'
 import { countUpTo, messageIdOf, timeIn } from './message-id.ts'
 import { ConversionPace } from './conversion-pace.ts'
+import { Stream } from './stream.ts'
 
 /** Messages that are read at a time. */
 const pageSize = 100
@@ -33,19 +33,6 @@ const firstMs = 15 * 86_400_000
 interface Place {
   readonly topic: string
   readonly seq: number
-}
-
-/** What a connection knows of a topic to which its session is attached, or is about to be. */
-class Stream {
-  /** The code with which the session was attached, or will be: that may be refused. */
-  entered = Promise.resolve(200)
-  /** Behind which message it begins. */
-  begins = 0
-  old: Beginning['old'] = null
-  /** The last message that it has brought. */
-  last = 0
-  /** The received mark that this client has set. */
-  received = 0
 }
 
 /** Finds messages by KIM's numbers, in all chats of one user, as the user may read them. */
@@ -107,6 +94,12 @@ export class KimHistory {
 
   knows(id: bigint): boolean {
     return this.#known.has(id)
+  }
+
+  /** The client has said with its index that it needs this message no more. */
+  isPassed(id: bigint, { topic, seq }: DataObject): boolean {
+    const resolved = resolveTopic(topic, this.#uid)
+    return 'name' in resolved && this.#beginnings.isPassed(resolved.name, seq, id)
   }
 
   /** A chat of two people has another name for each of them, and one number for each message. */
@@ -175,6 +168,7 @@ export class KimHistory {
       if (cursor === undefined) return errors['no-owner'].ctrl
       const { code, params } = await this.#enter(topic, cursor, attachOnly)
       stream.begins = Math.min(cursor, Number(params?.['seq'] ?? 0))
+      if (code < 300 && cursor === liveCursor) await this.#lookBack(topic, stream)
       return code
     }
     stream.entered = enter().then((code) => {
@@ -182,6 +176,15 @@ export class KimHistory {
       return code
     })
     return stream.entered
+  }
+
+  /** The user was no member when the topic was asked. Somebody may have let them in since, and written: news of that can be lost. */
+  async #lookBack(topic: string, stream: Stream): Promise<void> {
+    if (stream.begins === 0 || this.#streams.get(topic) !== stream) return
+    const cursor = await this.#cursorOf(topic, stream.begins)
+    if (cursor === undefined)
+      askAgain(this.#client, this.#services.timers, () => void this.#lookBack(topic, stream))
+    else if (cursor < stream.begins) void this.missed(topic, cursor + 1)
   }
 
   /** Behind which message a stream begins, `latest` at most. Undefined: no answer came. */
@@ -240,7 +243,7 @@ export class KimHistory {
     if (!Array.isArray(list)) return undefined
     const topics = (list as TopicName[]).filter((topic) => ['p2p', 'grp'].includes(kindOf(topic)))
     const since = id > 0n ? timeIn(id) : this.#services.clock.now() - firstMs
-    if (isIndex) this.#beginnings.listed(topics, since)
+    if (isIndex) this.#beginnings.listed(topics, since, id)
     const ask = { kind: 'row', uid, maxMissed: maxOfChat } as const
     const found = new FoundMessages()
     for (let at = 0; at < topics.length; at += rowsAtOnce) {

@@ -371,7 +371,7 @@ export class KimClient implements Translator {
     const { topic, from, ts } = data
     const history = this.#history as KimHistory
     const id = history.idOf(data)
-    if (from === undefined || history.knows(id)) return
+    if (from === undefined || history.knows(id) || history.isPassed(id, data)) return
     history.note(data)
     this.#backlog.add(message)
     this.#pushes = this.#pushes.then(async () => {

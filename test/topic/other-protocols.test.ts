@@ -1,6 +1,9 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
+import { bodies } from '../../src/kim/bodies.ts'
+import { KimClient } from '../../src/kim/kim-client.ts'
+import type { ParsedMessage } from '../../src/session/client-protocol.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { pass } from './drawn-links.ts'
 import { Gate, GoimLine, KimLine } from './drawn-phones.ts'
@@ -119,3 +122,70 @@ test('a client of goim gets nothing again of a chat that an owner with a fast cl
   const shown = await connect('goim')
   expect(await shown()).toEqual([])
 })
+
+test.for(['before', 'after'])(
+  'a client of kim gets nothing again that it has acknowledged, if news of it come %s its index',
+  async (when) => {
+    const { world, ann, chat, say } = await cluster()
+    const gate = new Gate(world, 3)
+    await say(ann, chat, 'long ago')
+    await say(ann, chat, 'seen')
+    const first = new KimLine(gate, 0n)
+    await first.logIn('user1')
+    await pass(world, 1_000)
+    expect(first.shown).toHaveLength(2)
+    first.cut()
+    await say(ann, group, 'the index is busy with this')
+    const said = vi.spyOn(KimClient.prototype, 'said')
+    onTestFinished(() => said.mockRestore())
+    const news = { pres: { topic: 'me', what: 'msg', src: ann.uid, seq: 2, act: ann.uid } }
+    const line = new KimLine(gate, first.shown[1]!)
+    await line.logIn('user1')
+    while (said.mock.calls.length === 0) await world.settle(0)
+    if (when === 'after') await pass(world, 1_000)
+    const client = said.mock.contexts.at(-1) as KimClient
+    client.said({ value: news, weight: 0 } as unknown as ParsedMessage)
+    await pass(world, 1_000)
+    await say(ann, chat, 'new')
+    expect([...line.texts.values()]).toEqual(['new'])
+  },
+)
+
+test.for([
+  ['chat', 'answers'],
+  ['group', 'answers'],
+  ['chat', 'fails to answer once'],
+])(
+  'a client of kim that joins a %s gets what was said since somebody else let its user in, if the owner %s',
+  async ([kind, how]) => {
+    const { world, late, ann, ben, chat, say } = await cluster()
+    const topic = kind === 'group' ? group : chat
+    await ben.ask(group, { kind: 'leave', unsub: true })
+    await say(ann, group, 'without him')
+    const line = new KimLine(new Gate(world, 3), 0n)
+    await line.logIn('user1')
+    await pass(world, 300)
+    // The owner says that he is no member. Before he joins, Ann lets him in and writes, and the link loses the news.
+    const { hub } = world.node(3)
+    const [ask, goesOn] = [hub.ask.bind(hub), Promise.withResolvers<void>()]
+    let count = 0
+    hub.ask = async (entity, ...rest) => {
+      const answer = await ask(entity, ...rest)
+      if (entity !== topic) return answer
+      if (++count === 1) await goesOn.promise
+      return count === 2 && how !== 'answers' ? undefined : answer
+    }
+    if (kind === 'chat') void line.ask('chat.user.talk', 'user0', bodies.talk, { body: 'hi' })
+    else void line.ask('chat.group.join', '', bodies.groupMember, { groupId: group })
+    await pass(world, 300)
+    late.hold(1, 3)
+    if (kind === 'group') await ann.ask(group, { kind: 'set', sub: { user: ben.uid } })
+    await say(ann, topic, 'lunch?')
+    late.reset(1, 3)
+    goesOn.resolve()
+    await pass(world, 0)
+    late.release(1, 3)
+    await pass(world, 5_000)
+    expect([...line.texts.values()]).toEqual(['lunch?'])
+  },
+)
