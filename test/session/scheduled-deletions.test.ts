@@ -38,7 +38,7 @@ test('an owner that knows a login to be revoked neither deletes nor lists anythi
   const { id } = await ann.schedule('slf', 'one', new Date(Date.now() + 86_400_000))
   live.world.node(1).hub.isRevoked = (uid, serial) => uid === ann.user && serial === 1
   expect(await ann.cancelScheduled('slf', id!)).toMatchObject({ code: 403 })
-  expect(await ann.listScheduled('slf')).toMatchObject({ outcome: { code: 503 }, messages: [] })
+  expect(await ann.listScheduled('slf')).toMatchObject({ outcome: { code: 403 }, messages: [] })
   live.world.node(1).hub.isRevoked = () => false
   expect((await ann.listScheduled('slf')).messages).toHaveLength(1)
 })
