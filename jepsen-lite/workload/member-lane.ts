@@ -85,7 +85,7 @@ export class MemberLane {
         return { outcome: 'ok', told: { ...(value as object), seq: result.params['seq'] } }
       },
     )
-    if (outcome === 'fail') this.#refused(error)
+    if (outcome === 'fail') this.#stop(error)
   }
 
   async #history(topic: string): Promise<void> {
@@ -101,23 +101,23 @@ export class MemberLane {
         return { outcome: 'ok', told: { ...(value as object), last: read.last, messages } }
       },
     )
-    if (outcome === 'fail') this.#refused(error)
+    if (outcome === 'fail') this.#stop(error)
   }
 
   async #leave(topic: string): Promise<void> {
     const asked = (): object => ({ member: this.user })
-    await this.#lane.operate({ f: 'leave', key: topic, asked }, async (client) =>
+    const { error } = await this.#lane.operate({ f: 'leave', key: topic, asked }, async (client) =>
       client === this.#place?.client ? client.unsubscribe(topic) : notAttached,
     )
-    this.#detached('leaves')
+    this.#stop(error, 'leaves')
   }
 
   /**
    * After a 5xx the server may still have us attached: on a new connection no message of that stream is taken for one of the
    * next. After a refusal by rules we stay, to see whether messages still come.
    */
-  #refused(error = ''): void {
-    this.#detached('refused')
+  #stop(error = '', why = 'refused'): void {
+    this.#detached(why)
     if (/^5\d\d\b/.test(error)) this.#lane.leave()
   }
 
