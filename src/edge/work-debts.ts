@@ -84,8 +84,12 @@ const mostPerTextMs = 1_000
 
 /** Work that a user may cause at once, ms. Above: the user is in debt. */
 const allowanceMs = 50
-/** Work that each user may always cause, ms a second: a hundred small messages, and a little more. */
+/** Work that a user may cause without getting into debt, ms a second: a hundred small messages, and a little more. */
 const freePerS = 60
+/** A debtor is new for so long, ms. So is a user again who has not been heavy for as long. */
+const newMs = 10_000
+/** New debtors get at least this part of what is paid, as the new flows of RFC 8290 go first. */
+const newPart = 0.75
 /** How often debts are counted while there are any, ms. */
 const payEveryMs = 5
 /** Time above this since the last count does not count, ms: the node or its machine has too much to do. */
@@ -98,6 +102,10 @@ interface Debt {
   ms: number
   /** When `ms` was right, monotonic ms. */
   at: number
+  /** When the user last had caused too much, monotonic ms. */
+  heavyAt: number
+  /** Until when the user is a new debtor, monotonic ms. */
+  newUntil: number
 }
 
 interface Debtor extends Debt {
@@ -116,8 +124,8 @@ export interface Waits {
 /**
  * Charges users for the work that their requests cause, so that heavy requests of some do not hold
  * up the others (P10). Whoever causes little never waits. Who causes much pays only while others wait for
- * it: then all who are in debt share a part of the node's time equally, and this part shrinks until nobody has to
- * wait for them any more.
+ * it: then all who are in debt share a part of the node's time, and this part shrinks until nobody has to
+ * wait for them any more. New debtors get most of it: somebody who opens an app is done in a moment, and a flood goes on.
  */
 export class WorkDebts {
   /** All that anybody was charged so far, ms. */
@@ -184,11 +192,16 @@ export class WorkDebts {
     }
     const now = this.#clock.monotonic()
     let debt = this.#debts.get(payer)
-    if (debt === undefined) this.#debts.set(payer, (debt = { ms: 0, at: now }))
+    if (debt === undefined) {
+      debt = { ms: 0, at: now, heavyAt: -Infinity, newUntil: -Infinity }
+      this.#debts.set(payer, debt)
+    }
     debt.ms = Math.max(0, debt.ms - ((now - debt.at) * freePerS) / 1_000) + ms
     debt.at = now
     if (isWaitedFor && debt.ms <= allowanceMs / 2) this.#pressure.light(payer, now)
     if (debt.ms <= allowanceMs) return
+    if (now - debt.heavyAt > newMs) debt.newUntil = now + newMs
+    debt.heavyAt = now
     this.#heavy(payer, now)
     this.#attention.rouse()
     if (this.#share.isUnlimited) debt.ms = allowanceMs
@@ -233,9 +246,9 @@ export class WorkDebts {
     return new Promise((resolve) => this.whenPaid(payer, resolve))
   }
 
-  #begin(payer: string, { ms, at }: Debt): void {
+  #begin(payer: string, { ms, at, heavyAt, newUntil }: Debt): void {
     this.#debts.delete(payer)
-    this.#debtors.set(payer, { ms, at, waiting: [] })
+    this.#debtors.set(payer, { ms, at, heavyAt, newUntil, waiting: [] })
     this.#count.set(this.#debtors.size)
     if (this.#paying !== null) return
     this.#paidAt = at
@@ -246,32 +259,45 @@ export class WorkDebts {
     const now = this.#clock.monotonic()
     const elapsed = Math.min(now - this.#paidAt, latestMs)
     const isFree = this.#share.isUnlimited
-    const each = isFree ? Infinity : (elapsed * this.#share.msPerS) / 1_000 / this.#debtors.size
+    const paidMs = (elapsed * this.#share.msPerS) / 1_000
+    const parts = this.#parts(now)
     this.#paidAt = now
-    const free: (readonly [payer: string, waiting: Debtor['waiting']])[] = []
+    const free: (readonly [payer: string, debtor: Debtor])[] = []
     for (const [payer, debtor] of this.#debtors) {
-      debtor.ms -= each
+      const { newUntil } = debtor
+      if (isFree) debtor.ms = allowanceMs
+      else debtor.ms -= paidMs * (now < newUntil ? parts.ofNew : parts.ofOld)
       if (debtor.ms > allowanceMs) continue
       this.#debtors.delete(payer)
-      this.#debts.set(payer, { ms: isFree ? allowanceMs : debtor.ms, at: now })
-      free.push([payer, debtor.waiting])
+      this.#debts.set(payer, { ms: debtor.ms, at: now, heavyAt: now, newUntil })
+      free.push([payer, debtor])
     }
     this.#count.set(this.#debtors.size)
     if (this.#debtors.size === 0) {
       this.#paying?.()
       this.#paying = null
     }
-    for (const [payer, waiting] of free) {
-      if (isFree) for (const then of waiting) then()
-      else this.#wakeOne(payer, waiting, now)
+    for (const [payer, debtor] of free) {
+      if (isFree) for (const then of debtor.waiting) then()
+      else this.#wakeOne(payer, debtor, now)
     }
   }
 
+  /** The part of a payment that each new debtor gets, and each other one. */
+  #parts(now: number): { readonly ofNew: number; readonly ofOld: number } {
+    const all = this.#debtors.size
+    let fresh = 0
+    for (const { newUntil } of this.#debtors.values()) if (now < newUntil) fresh++
+    if (fresh === 0 || fresh >= all * newPart) return { ofNew: 1 / all, ofOld: 1 / all }
+    return { ofNew: newPart / fresh, ofOld: (1 - newPart) / (all - fresh) }
+  }
+
   /** The others follow with the next payments: what begins in one moment is in the way of everybody else, however little it is. */
-  #wakeOne(payer: string, waiting: Debtor['waiting'], at: number): void {
+  #wakeOne(payer: string, { waiting, newUntil }: Debtor, at: number): void {
     waiting.shift()?.()
     if (waiting.length === 0) return
-    if (!this.#debtors.has(payer)) this.#begin(payer, { ms: allowanceMs, at })
+    if (!this.#debtors.has(payer))
+      this.#begin(payer, { ms: allowanceMs, at, heavyAt: at, newUntil })
     const debtor = this.#debtors.get(payer) as Debtor
     for (const then of debtor.waiting) waiting.push(then) // not the other way round: these may be very many
     debtor.waiting = waiting

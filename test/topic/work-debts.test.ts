@@ -77,6 +77,46 @@ test('those in debt share equally, however many there are', () => {
   }
 })
 
+/** Ten users have been in debt for 20 s, and go on. */
+function underAttack(): Scene & { readonly done: () => number } {
+  const made = scene()
+  const floods = Array.from({ length: 10 }, (_, n) => work(made.debts, userIdFromHalves(2, n)))
+  made.time.advance(20_000)
+  return { ...made, done: () => floods.reduce((sum, { pieces }) => sum + pieces, 0) }
+}
+
+test('who causes much for a moment goes ahead of those who have done so for long, each time', () => {
+  const { time, debts } = underAttack()
+  for (let n = 0; n < 3; n++) {
+    const lists = work(debts, anna, 15)
+    time.advance(3_000) // an equal share would take 20 s
+    expect(lists.pieces).toBe(15)
+    time.advance(12_000)
+  }
+})
+
+test('a burst does not keep a user in debt who goes on with half of what is free', () => {
+  const { time, debts } = underAttack()
+  debts.charge(anna, 60)
+  for (let n = 0; n < 300; n++) {
+    debts.whenPaid(anna, () => debts.charge(anna, 3))
+    time.advance(100)
+  }
+  expect([debts.isInDebt(anna), debts.waitingOf(anna)]).toEqual([false, 0])
+})
+
+test('new debtors take from the share of the old ones, leave them a quarter, and soon are old', () => {
+  const { time, debts, done } = underAttack()
+  const before = done()
+  const next = work(debts, anna)
+  time.advance(10_000)
+  expect(next.pieces - 6).toBeCloseTo(37, -0.6) // of 50
+  const soFar = next.pieces
+  time.advance(110_000)
+  expect(next.pieces - soFar).toBeCloseTo(50, -0.6) // of 550
+  expect(done() - before + next.pieces - 6).toBeCloseTo(600, -1.4)
+})
+
 test('what waits for the payment of a debt begins one by one', () => {
   const { time, debts } = scene()
   debts.charge(anna, 55)
