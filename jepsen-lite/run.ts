@@ -93,7 +93,8 @@ async function drive(options: RunOptions, history: HistoryWriter): Promise<void>
   const load = loadOf(options)
   const { able, skipped } = applicable(options, load)
   progress('making accounts and topics')
-  const context = { world, history, rate, lanes, load, topics, callDeadlineMs }
+  const isAttacked = able.some(({ name }) => name === 'hostile')
+  const context = { world, history, rate, lanes, load, topics, isAttacked, callDeadlineMs }
   const clients = await workload.prepare({ ...context, prng: prng.split('workload') })
   const beside = able.filter(({ isBeside }) => isBeside)
   const revoked =

@@ -3,8 +3,7 @@ import { finalReads } from './final-reads.ts'
 import { Lane } from './lane.ts'
 import type { Load } from './load.ts'
 import { paceOf } from './pace.ts'
-import { makeSeats, makeTopics } from './seats.ts'
-import type { Seat } from './seats.ts'
+import { makeSeating, makeTopics } from './seats.ts'
 import type { Prepared, Workload, WorkloadContext } from './workload.ts'
 
 /**
@@ -20,18 +19,15 @@ export const append: Workload = {
   prepare,
 }
 
-const accounts = 5
-
 async function prepare(context: WorkloadContext): Promise<Prepared> {
   const { prng, lanes, load } = context
-  const seats = await makeSeats(context, accounts)
-  const [owner] = seats as [Seat, ...Seat[]]
+  const { owner, seatOf } = await makeSeating(context)
   const topics = await makeTopics(context, owner)
   // The lanes of a burst take over what others know: to read all topics from the beginning would be all that they do.
   const known = Array.from({ length: lanes }, () => new Map<string, Seen>())
   const writers = Array.from({ length: load.lanes }, (_, i) => {
     const own = prng.split(`writer ${i}`)
-    const lane = new Lane({ context, name: `w${i}`, seat: own.pick(seats), prng: own })
+    const lane = new Lane({ context, name: `w${i}`, seat: seatOf(i, own), prng: own })
     // Each step is a publish and a read.
     const pace = paceOf(context, { prng: own, lane: i, mix: { append: 1 }, perStep: 2 })
     return { lane, pace, writer: new Writer(lane, load, known[i % lanes]) }

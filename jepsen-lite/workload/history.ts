@@ -6,8 +6,7 @@ import type { Answer } from './lane.ts'
 import type { Load } from './load.ts'
 import { messageRow } from './message-row.ts'
 import { paceOf } from './pace.ts'
-import { makeSeats, makeTopics } from './seats.ts'
-import type { Seat } from './seats.ts'
+import { makeSeating, makeTopics } from './seats.ts'
 import type { Prepared, Workload, WorkloadContext } from './workload.ts'
 
 /** W3: pages of history, from any node, while others publish. Finds stale and torn reads. */
@@ -18,19 +17,17 @@ export const history: Workload = {
   prepare,
 }
 
-const accounts = 5
 const maxLimit = 40
 
 type Kind = 'publish' | 'newest' | 'range'
 
 async function prepare(context: WorkloadContext): Promise<Prepared> {
   const { prng, load } = context
-  const seats = await makeSeats(context, accounts)
-  const [owner] = seats as [Seat, ...Seat[]]
+  const { owner, seatOf } = await makeSeating(context)
   const topics = await makeTopics(context, owner)
   const readers = Array.from({ length: load.lanes }, (_, i) => {
     const own = prng.split(`reader ${i}`)
-    const lane = new Lane({ context, name: `h${i}`, seat: own.pick(seats), prng: own })
+    const lane = new Lane({ context, name: `h${i}`, seat: seatOf(i, own), prng: own })
     const mix = { publish: 2, newest: 2, range: 1 }
     const pace = paceOf<Kind>(context, { prng: own, lane: i, mix })
     return { lane, pace, act: new Reader({ lane, topics, load }) }

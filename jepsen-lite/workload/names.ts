@@ -4,7 +4,7 @@ import { Lane } from './lane.ts'
 import { LoginLane } from './login-lane.ts'
 import type { Load } from './load.ts'
 import { paceOf } from './pace.ts'
-import { insist, makeSeats, sitDown } from './seats.ts'
+import { insist, makeSeating, sitDown } from './seats.ts'
 import type { Seat } from './seats.ts'
 import type { Prepared, Workload, WorkloadContext } from './workload.ts'
 
@@ -20,7 +20,6 @@ export const names: Workload = {
   prepare,
 }
 
-const accounts = 5
 const groupsPerLane = 2
 const namesAtATime = 10
 /** Then new names come up, so that the search for an order stays small. */
@@ -32,14 +31,14 @@ type Kind = 'take' | 'lookup'
 
 async function prepare(context: WorkloadContext): Promise<Prepared> {
   const { prng, lanes, load } = context
-  const seats = await makeSeats(context, accounts)
+  const { seatOf } = await makeSeating(context)
   // Not of the seed: names stay taken in an attached cluster, and the same seed may be run there again.
   const salt = randomBytes(4).toString('hex')
   const pool = new NamePool(prng.split('names'), load, salt)
   const groupLanes = await Promise.all(
     Array.from({ length: load.lanes }, async (_, i) => {
       const own = prng.split(`names ${i}`)
-      const seat = own.pick(seats)
+      const seat = seatOf(i, own)
       const lane = new Lane({ context, name: `a${i}`, seat, prng: own })
       const taker = new Taker(context, { lane, seat, pool })
       // The lanes of bursts make theirs when they need them.

@@ -3,7 +3,7 @@ import { finalReads } from './final-reads.ts'
 import { Listener } from './listener.ts'
 import { paceOf } from './pace.ts'
 import { Publisher } from './publisher.ts'
-import { makeSeats, makeTopics } from './seats.ts'
+import { makeSeating, makeTopics } from './seats.ts'
 import type { Seat } from './seats.ts'
 import type { Prepared, Workload, WorkloadContext } from './workload.ts'
 
@@ -23,7 +23,6 @@ export const retry: Workload = {
   prepare: (context) => preparePublish(context, true),
 }
 
-const accounts = 5
 const listenersPerTopic = 3
 const stayMs = 15_000
 
@@ -39,14 +38,12 @@ export async function preparePublish(
   retries: boolean,
 ): Promise<PreparedChat> {
   const { prng, load } = context
-  const seats = await makeSeats(context, accounts)
-  const [owner] = seats
-  if (!owner) throw new Error('there are no accounts')
+  const { owner, seatOf } = await makeSeating(context)
   const topics = await makeTopics(context, owner)
   const publishers = Array.from({ length: load.lanes }, (_, i) => {
     const own = prng.split(`publisher ${i}`)
     const generator = paceOf(context, { prng: own, lane: i, mix: { publish: 1 } })
-    const seat = own.pick(seats)
+    const seat = seatOf(i, own)
     return new Publisher({ context, name: `p${i}`, seat, topics, generator, prng: own, retries })
   })
   const listeners = topics.flatMap((topic, t) =>
@@ -55,7 +52,7 @@ export async function preparePublish(
       return new Listener({
         context,
         name: `s${t}.${i}`,
-        seat: own.pick(seats),
+        seat: seatOf(t * listenersPerTopic + i, own),
         topic,
         prng: own,
         via: i === 0 ? 'pages' : 'cursor',

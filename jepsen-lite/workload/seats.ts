@@ -3,6 +3,7 @@ import type { Account } from '../client/chat-client.ts'
 import type { CallResult, ClientAddress } from '../client/connection.ts'
 import { newAccount } from '../client/new-account.ts'
 import { CouldNotRun } from '../could-not-run.ts'
+import type { Prng } from '../prng.ts'
 import { sleep } from '../sleep.ts'
 import type { WorkloadContext } from './workload.ts'
 
@@ -26,6 +27,30 @@ export async function makeSeats({ world, prng }: WorkloadContext, count: number)
   const anyNode = (): ClientAddress => world.clientAddress(prng.pick(world.nodes))
   for (let i = 0; i < count; i++) seats.push(await makeSeat(newAccount(`${i}x`), anyNode))
   return seats
+}
+
+/** The accounts of a workload whose lanes may work under any of them. */
+export interface Seating {
+  /** The first account. */
+  readonly owner: Seat
+  /** `lane` counts from 0. */
+  readonly seatOf: (lane: number, prng: Prng) => Seat
+}
+
+/** Lanes share so many accounts, so that users have several sessions. */
+const sharedSeats = 5
+
+/**
+ * Under attack each lane has an account of its own. P10 protects users who cause little work: one who works for five lanes at one
+ * node is rightly made to wait with the attackers. Rejects with CouldNotRun.
+ */
+export async function makeSeating(context: WorkloadContext): Promise<Seating> {
+  const { isAttacked = false, lanes } = context
+  const seats = await makeSeats(context, isAttacked ? lanes : sharedSeats)
+  return {
+    owner: seats[0] as Seat,
+    seatOf: (lane, prng) => (isAttacked ? (seats[lane % lanes] as Seat) : prng.pick(seats)),
+  }
 }
 
 /** `where` is asked for each attempt. Rejects with CouldNotRun. */

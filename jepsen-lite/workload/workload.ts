@@ -44,6 +44,8 @@ export interface WorkloadContext {
   /** What faults of load want of the clients. It has lanes of its own for bursts. */
   readonly load: Load
   readonly topics: number
+  /** Hostile users will come, and `fairness` will judge what they cost the lanes. */
+  readonly isAttacked?: boolean
   /** Of a single call, ms. */
   readonly callDeadlineMs: number
 }
