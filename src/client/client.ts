@@ -17,6 +17,7 @@ import type { WaitingMessage, ScheduleOptions } from './scheduled.ts'
 import { realClientDeps, type ClientDeps } from './client-deps.ts'
 
 export { MessageList, type ShownMessages } from './message-list.ts'
+export type { ShownMessage } from './versions.ts'
 export { Publisher } from './publisher.ts'
 export { newProducer } from './until-known.ts'
 export { textOf } from './text.ts'

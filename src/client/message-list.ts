@@ -6,11 +6,14 @@ import { isFinal, type CallOutcome } from './outcome.ts'
 import type { Data } from './protocol.ts'
 import { longTimeoutMs } from './requests.ts'
 import type { Subscription } from './subscription.ts'
+import { Versions, type ShownMessage } from './versions.ts'
 
 /** What a component shows of a topic. Each change makes a new one. */
 export interface ShownMessages {
-  /** In order of seq, without those that were deleted. */
-  readonly messages: readonly Data[]
+  /** In order of seq, without those that were deleted. An edit stands in the place of its message. */
+  readonly messages: readonly ShownMessage[]
+  /** The seq of the newest message or edit that has come: the one to mark as read. Missing: none has. */
+  readonly lastSeq?: number
   /** Why no more will come: the user may not read the topic, or was removed from it. */
   readonly ended: CallOutcome | null
 }
@@ -29,12 +32,10 @@ const maxEmptyPages = 4
 export class MessageList {
   readonly #client: FlotillaClient
   readonly #topic: string
-  readonly #keep: number
+  readonly #versions: Versions
   readonly #deps: ClientDeps
   readonly #listeners = new Set<() => void>()
   #since: number | undefined
-  /** History may have messages before those that are shown, and they are wanted. */
-  #hasOlder: boolean
   #shown: ShownMessages = { messages: [], ended: null }
   /** Counts attaches, so that what an earlier one says is not heard. */
   #turn = 0
@@ -42,17 +43,28 @@ export class MessageList {
   #deletedTurn = 0
   #subscription: Subscription | null = null
 
-  /** `since`: the first wanted seq; default: that of the last `keep`. `keep`: above that, the oldest are left out. */
+  /**
+   * `since`: the first wanted seq; default: that of the last `keep`. `keep`: above that, the oldest are left out.
+   * `edits`: with 'separate' each edit is a message of its own, whoever has sent it.
+   */
   constructor(
     client: FlotillaClient,
     topic: string,
-    options: { readonly since?: number; readonly keep?: number; readonly deps?: ClientDeps } = {},
+    options: {
+      readonly since?: number
+      readonly keep?: number
+      readonly edits?: 'in-place' | 'separate'
+      readonly deps?: ClientDeps
+    } = {},
   ) {
     this.#client = client
     this.#topic = topic
     this.#since = options.since
-    this.#hasOlder = options.since === undefined
-    this.#keep = options.keep ?? usuallyKept
+    this.#versions = new Versions({
+      keep: options.keep ?? usuallyKept,
+      isInPlace: options.edits !== 'separate',
+      wantsOlder: options.since === undefined,
+    })
     this.#deps = options.deps ?? realClientDeps
   }
 
@@ -105,7 +117,7 @@ export class MessageList {
     if (turn !== this.#turn) return
     const own = ++this.#deletedTurn
     let since = 0
-    while (turn === this.#turn && own === this.#deletedTurn && this.#shown.messages.length > 0) {
+    while (turn === this.#turn && own === this.#deletedTurn && !this.#versions.isEmpty) {
       const query = { what: 'del', del: { since } }
       const { outcome, metas } = await this.#client.get(this.#topic, query)
       if (isFinal(outcome)) return // the subscription says whether that is the end
@@ -122,24 +134,23 @@ export class MessageList {
   async #readOlder(turn: number, next: number): Promise<void> {
     const live = (this.#since ??= next)
     let emptyPages = 0
-    while (turn === this.#turn && this.#hasOlder) {
-      const before = this.#shown.messages[0]?.seq ?? live
+    const versions = this.#versions
+    while (turn === this.#turn && versions.wantsOlder) {
       const { outcome, messages } = await this.#client.history(
         this.#topic,
-        { before, limit: 100 },
+        { before: versions.first ?? live, limit: 100 },
         { timeoutMs: longTimeoutMs },
       )
-      if (turn !== this.#turn) return
+      // If the list has got full meanwhile, it has dropped the edits that waited for this page.
+      if (turn !== this.#turn || !versions.wantsOlder) return
       if (isFinal(outcome)) return this.#change({ ended: outcome })
       if (outcome.kind !== 'ok') await this.#pause()
-      else {
-        const { messages: shown } = this.#shown
-        const all = [...messages.filter(({ seq }) => seq < (shown[0]?.seq ?? live)), ...shown]
-        emptyPages = messages.length > 0 ? 0 : emptyPages + 1
-        const isEnd = emptyPages > (outcome.code === 208 ? maxEmptyPages : 0)
-        this.#hasOlder = !isEnd && all.length < this.#keep
-        if (messages.length > 0) this.#change({ messages: all.slice(-this.#keep) })
-      }
+      else if (messages.length > 0) {
+        emptyPages = 0
+        versions.addOlder(messages)
+        const lastSeq = this.#shown.lastSeq ?? messages.at(-1)!.seq
+        this.#change({ messages: versions.shown, lastSeq })
+      } else if (++emptyPages > (outcome.code === 208 ? maxEmptyPages : 0)) versions.endOlder()
     }
   }
 
@@ -150,15 +161,14 @@ export class MessageList {
   #add(turn: number, data: Data): void {
     const wasRefused = this.#shown.ended !== null
     this.#since = data.seq + 1
-    this.#change({ messages: [...this.#shown.messages, data].slice(-this.#keep), ended: null })
+    this.#versions.add(data)
+    this.#change({ messages: this.#versions.shown, lastSeq: data.seq, ended: null })
     if (wasRefused) void this.#readOlder(turn, data.seq)
   }
 
   #remove(isDeleted: DeletedSeqs | undefined): void {
-    if (isDeleted === undefined) return
-    const { messages } = this.#shown
-    const left = messages.filter(({ seq }) => !isDeleted(seq))
-    if (left.length < messages.length) this.#change({ messages: left })
+    if (isDeleted !== undefined && this.#versions.remove(isDeleted))
+      this.#change({ messages: this.#versions.shown })
   }
 
   #change(part: Partial<ShownMessages>): void {
