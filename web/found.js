@@ -33,7 +33,9 @@
   const merged = (rows, messages) => {
     const byPlace = new Map(rows.map((row) => [`${row.topic} ${row.seq} ${row.from}`, row]))
     for (const { topic, from, seq: version, ts, head, content } of messages) {
-      const seq = (typeof head?.replace === 'string' && Number(head.replace.slice(1))) || version
+      const edited = typeof head?.replace === 'string' ? Number(head.replace.slice(1)) : 0
+      if (edited >= version) continue // servers up to 0.4.4 took such edits, and the chat does not show them
+      const seq = edited || version
       const place = `${topic} ${seq} ${from}`
       if ((byPlace.get(place)?.version ?? 0) < version)
         byPlace.set(place, { topic, seq, from, ts, text: readable(content), version })

@@ -26,15 +26,14 @@ export function isEditing(head: string): boolean {
 
 /**
  * The message that one with this head replaces. 0: none. Null: `replace` is written in another way than ":12". Apps do not
- * agree on what that means: the JavaScript SDK takes "x:12th" for message 12.
+ * agree on what that means: the JavaScript SDK takes "x:12th" for message 12. Also null for ":0", which they hide as an edit.
  */
 export function editedBy(head: string | null): number | null {
   if (head === null || !isEditing(head)) return 0
   const { replace } = JSON.parse(head) as { replace?: unknown }
   if (!replace) return 0
-  return typeof replace === 'string' && /^:\d{1,15}$/.test(replace)
-    ? Number(replace.slice(1))
-    : null
+  if (typeof replace !== 'string' || !/^:\d{1,15}$/.test(replace)) return null
+  return Number(replace.slice(1)) || null
 }
 
 /** An edit in a row: its distance from the first message of the page, and the message that it replaces. */

@@ -161,6 +161,7 @@ function refuseEdit(s: TopicState, { head, found }: PubCommand, env: Env): Outco
   const edited = editedBy(head)
   if (edited === 0) return null
   if (edited === null) return draft(unreadableEdit)
+  if (edited > s.head.seq) return draft(editAhead(edited))
   if (s.goneFor('', edited, edited + 1, env.now).length > 0) {
     return draft(policy(`message ${edited} is gone, and cannot be edited; leave head.replace out`))
   }
@@ -170,6 +171,14 @@ function refuseEdit(s: TopicState, { head, found }: PubCommand, env: Env): Outco
   if (found === undefined)
     return { ...draft(), lookUp: { authorOf: [[edited, edited + 1]], ageOf: null } }
   return found.own.length > 0 ? null : draft(notTheAuthor)
+}
+
+/**
+ * Apps would hide such an edit, but programs might apply it to whatever gets that number. And it would stay when that message is
+ * deleted, because edits.ts knows only of edits that come after their message.
+ */
+export function editAhead(edited: number): CtrlPart {
+  return policy(`there is no message ${edited} yet; name an earlier one in head.replace`)
 }
 
 export const unreadableEdit = malformedReply('head.replace looks like ":12", for message 12')

@@ -6,7 +6,7 @@ import { audited } from './audit.ts'
 import type { Actor, PubCommand } from './command.ts'
 import { editedBy } from './edits.ts'
 import type { EntityResult, Env } from './entity.ts'
-import { evaluatePub, unreadableEdit } from './evaluate-pub.ts'
+import { editAhead, evaluatePub, unreadableEdit } from './evaluate-pub.ts'
 import type { TopicEvent } from './event.ts'
 import { invitesToCall } from './media-call.ts'
 import { deniedTo } from './open-group.ts'
@@ -65,8 +65,9 @@ function schedule(s: TopicState, ask: NewMessage, env: Env): CtrlPart {
   if (at <= env.now) return malformedReply('the time to send it at is over; leave it out')
   if (at > env.now + maxWaitDays * dayMs)
     return policy(`a message waits ${maxWaitDays} days at most`)
-  if (!s.live) return replies.topicNotFound
+  if (!s.live) return s.kind === 'p2p' && edited > 0 ? editAhead(edited) : replies.topicNotFound
   if (!mayWrite(s, s.members.subscribed(uid)?.mode ?? 0)) return deniedTo(s, uid)
+  if (edited > s.head.seq) return editAhead(edited)
   // When its time has come, nobody looks up whose message it edits.
   if (edited > 0 && s.description.channel)
     return policy('in a channel an edit cannot wait; send it without a time')

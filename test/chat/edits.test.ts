@@ -9,7 +9,7 @@ import { isIn, joinSpans, withoutSpans } from '../../src/chat/seq-ranges.ts'
 import type { Span } from '../../src/chat/seq-ranges.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
-import { anna, codes, limits, people, pub, team } from './world.ts'
+import { anna, chat, codes, limits, people, pub, team } from './world.ts'
 
 const replacing = (seq: number): string => `{"replace":":${seq}"}`
 const alone = (seq: number): Span => [seq, seq + 1]
@@ -100,3 +100,27 @@ test.for(['x:1', ':1x', ':+1', ': 1', ':1:2', '1', 1, [':1']])(
     expect(codes(w.run(anna, team, pub('better', { head })))).toEqual([400])
   },
 )
+
+test.for([
+  ['grp', ':0', 400],
+  ['grp', ':00', 400],
+  ['grp', ':1', 202],
+  ['grp', ':2', 422],
+  ['grp', ':3', 422],
+  ['grp', ':268435456', 422],
+  ['chn', ':1', 202],
+  ['chn', ':2', 422],
+] as const)('in a %s with one message, an edit of %s gets %i', ([create, replace, code]) => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create })
+  w.run(anna, team, pub('first'))
+  const head = JSON.stringify({ replace })
+  expect(codes(w.run(anna, team, pub('better', { head })))).toEqual([code])
+})
+
+test('an invitation to a call cannot pose as the end of a later one', () => {
+  const w = people()
+  w.run(anna, chat, { kind: 'sub' })
+  const head = '{"replace":":5","webrtc":"finished"}'
+  expect(codes(w.run(anna, chat, pub('call', { head })))).toEqual([422])
+})

@@ -321,7 +321,7 @@ describe('deleting messages', () => {
     publish(w, carl, team, 1)
     edit(w, 5, ':4')
     edit(w, 6, ':3')
-    edit(w, 7, ':99')
+    edit(w, 7, ':1')
     edit(w, 8, '')
     const soft = w.run(ben, team, del({ delseq: [{ low: 3 }] }))
     expect(soft.events[0]).toMatchObject({ delseq: [{ low: 3 }, { low: 7 }] })

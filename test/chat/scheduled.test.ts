@@ -270,6 +270,7 @@ test('an administrator removes what a user has scheduled, and their reactions', 
 test('in a channel no edit waits, and one that an earlier version has taken is not sent', () => {
   const edit = { head: '{"replace":":1"}' }
   const before = group()
+  before.run(anna, team, pub('first'))
   expect(later(before, anna, 'better', 1, { head: '{"replace":"x:1"}' }).code).toBe(400)
   expect(later(before, anna, 'better', 1, edit).code).toBe(202)
   const w = people()
@@ -300,4 +301,15 @@ test('a topic only says that there is more, if it has more of the user than is a
     w.ask(team, { kind: 'scheduled', uid, maxBytes })
   expect([within(ben, 1_000), within(anna, 1_000)]).toEqual(['more', []])
   expect(within(ben, 2_000)).toEqual(listed(w, ben))
+})
+
+test('no edit waits for a message that is not there yet, and a stranger does not learn which are', () => {
+  const w = group()
+  w.run(anna, team, pub('first'))
+  const code = (uid: UserId, seq: number, where = team) =>
+    later(w, uid, 'better', 1, { head: `{"replace":":${seq}"}` }, where).code
+  expect([code(anna, 1), code(anna, 2)]).toEqual([202, 422])
+  expect(code(carl, 2)).toBe(code(carl, 1))
+  // With 404 the API would begin the chat.
+  expect(code(anna, 1, chat)).toBe(422)
 })

@@ -54,6 +54,10 @@ test('an edit stands for the message that it replaced, whichever comes first', (
     expect(merged([], messages)).toMatchObject([{ seq: 3, text: 'lunch on Friday at 1' }])
 })
 
+test.for([':8', ':9'])('an edit of %s that an earlier version took as 8 is no hit', (replace) => {
+  expect(merged([], [{ ...said('grpA', 8, 20, 'no lunch'), head: { replace } }])).toEqual([])
+})
+
 test('an edit by somebody else does not take the place of a message', () => {
   const old = { ...said('grpA', 3, 10, 'lunch on Friday'), from: 'usrA' }
   const forged = { ...said('grpA', 8, 20, 'no lunch'), from: 'usrB', head: { replace: ':3' } }
