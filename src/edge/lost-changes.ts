@@ -77,7 +77,7 @@ export class LostChanges {
 
   /**
    * The topic is in the list. If the user's sessions were not told yet that it had left, they never are.
-   * `isWatched`: the node has missed that it had left. So news of the topic may have overtaken the `acs` of the list.
+   * `isWatched`: the node has missed that it had left, or has read it in the list already. So news of the topic may have overtaken the `acs` of the list.
    */
   entered(uid: UserId, topic: TopicName, isWatched = false): void {
     const untold = this.#untold.get(keyOf(uid, topic))

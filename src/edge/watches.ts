@@ -187,7 +187,8 @@ export class Watches {
     if (watching === undefined) return
     watching.changed?.add(topic)
     watching.channels?.delete(topic)
-    const isWatched = watching.isListed && watching.topics.has(topic)
+    // Also before `isListed`: a long list is taken in turns, and a reading may overtake this news.
+    const isWatched = watching.topics.has(topic)
     if (!gone) this.#deps.lostChanges.entered(uid, topic, isWatched)
     this.#deps.lostChanges.forget(uid, topic)
     if (gone) {

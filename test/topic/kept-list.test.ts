@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { meTopic } from '../../src/ids/topic-name.ts'
+import { topicsPerTurn } from '../../src/edge/watches.ts'
+import { grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import { openGroupTopic } from '../../src/session/open-groups.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
@@ -288,3 +289,41 @@ test('rights that are told late, while an app comes to `me`, are not the last wo
     { pres: { what: 'upd' } },
   ])
 })
+
+test.for([0, topicsPerTurn])(
+  'nor are they if the node reads the list just then, and that has %i further topics',
+  { timeout: 60_000 },
+  async (count) => {
+    const { world, anna, ben, app } = await scene()
+    app.gone()
+    await ben.ask(group, quit)
+    for (let n = 1; n <= count; n++) ben.send(grpTopic(78, n), { kind: 'sub', create: 'grp' })
+    await world.settle(2_000)
+    const letRead = delay(world, (message) => JSON.stringify(message).includes('{"kind":"list"}'))
+    const letGo = delay(world, (message) => message[0] === topicKinds.outbox)
+    await ben.sub(group)
+    await anna.ask(group, { kind: 'set', sub: { user: ben.uid, mode: 'JRP' } })
+    await world.settle()
+    // The answer to the {sub} does not wait for the list any longer.
+    const later = app.beside('later')
+    later.send(meTopic(ben.uid), { kind: 'sub' })
+    await world.settle(2_200)
+    expect(later.got).toMatchObject([{ ctrl: { code: 200 } }])
+    // The owner sends a list that has the group, and then the news of that. The node reads them one after the other.
+    const raft = world.groupOf(ben.uid)
+    raft.commits = false
+    await letGo()
+    await letRead()
+    let isBehind = false
+    const letHear = delay(world, ([kind]) => (isBehind ||= kind === topicKinds.events))
+    raft.commits = true
+    raft.commit()
+    for (let turn = 0; turn < 12; turn++) await Promise.resolve(world.time.advance(0))
+    await letHear()
+    const told = later.got.filter(({ pres }) => pres?.src === group && pres.what !== 'on')
+    expect(told).toMatchObject([
+      { pres: { what: 'upd' } }, // the row that an app fetches for it comes behind both
+      { pres: { what: 'acs', dacs: { given: 'JRWPS' } } },
+    ])
+  },
+)
