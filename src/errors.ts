@@ -179,7 +179,7 @@ export const errors = {
     ctrl: 503,
     text: 'service unavailable',
     ...later,
-    says: 'no owner could be reached before the deadline and nothing was sent; the cluster may be electing, or this node is in a minority. For a file: its nodes or its bucket may have failed',
+    says: 'no owner could be reached before the deadline and nothing was sent; the cluster may be electing, or this node is in a minority',
   },
   'queue-full': {
     ctrl: 503,
@@ -210,6 +210,24 @@ export const errors = {
     text: 'service unavailable',
     ...later,
     says: 'a program of the operator must accept each message, and did not answer; try again in a moment',
+  },
+  'bucket-failed': {
+    ctrl: 503,
+    text: 'service unavailable',
+    ...later,
+    says: 'the S3 bucket that keeps the files did not take or give this one; try again in a moment. If that lasts, flotilla doctor says what the bucket answered, and what helps',
+  },
+  'no-copies': {
+    ctrl: 503,
+    text: 'service unavailable',
+    ...later,
+    says: 'too few of the nodes that keep this file took it, or none could give it; try again in a moment. If that lasts, flotilla doctor names nodes that are down or full, and files that are lost',
+  },
+  'storage-differs': {
+    ctrl: 503,
+    text: 'service unavailable',
+    ...elsewhere,
+    says: 'this node takes no files, because it differs from others in whether file-s3 is set; use another node, and give all of them the same',
   },
   'no-id': {
     ctrl: 503,

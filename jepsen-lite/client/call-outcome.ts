@@ -36,6 +36,9 @@ export const certainErrors: ReadonlySet<string> = new Set([
   'too-many-guesses',
   'provider-away',
   'hook-failed',
+  'bucket-failed',
+  'no-copies',
+  'storage-differs',
   'not-implemented',
   'old-version',
 ])

@@ -9,6 +9,7 @@ import { isUnique } from '../chat/tag-list.ts'
 import { TopicState } from '../chat/topic-state.ts'
 import { UserRecord } from '../chat/user-record.ts'
 import { Unanswered } from '../edge/topics.ts'
+import { errors } from '../errors.ts'
 import type { Topics } from '../edge/topics.ts'
 import type { FileId } from '../ids/file-id.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
@@ -209,7 +210,10 @@ export class Restorations {
     const begun = await orderFrom(this.#topics, file, { kind: 'file-begin', uid })
     if (!begun.ok) return begun
     const value = await this.#files.commit(file, facts)
-    return value instanceof Unanswered ? refusalOfUnanswered(value.why, file) : { ok: true, value }
+    if (!(value instanceof Unanswered)) return { ok: true, value }
+    // Commands of all versions try again after `no-owner`. People see only the sentence.
+    if (value.why === 'no-copies') return { ...refusalOf('no-owner'), says: errors[value.why].says }
+    return refusalOfUnanswered(value.why, file)
   }
 
   /** Null: there is no such account, or it was deleted. One that was erased is refused. */

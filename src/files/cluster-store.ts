@@ -45,6 +45,7 @@ interface Damage {
  * it.
  */
 export class ClusterStore implements FileStore {
+  readonly failure = 'no-copies'
   readonly #deps: ClusterStoreDeps
   readonly #reads: ClusterReads
   readonly #fetched: Counter

@@ -155,7 +155,7 @@ export class Downloads {
     } catch (error) {
       this.#failed(file, error)
       if (response.headersSent) response.destroy()
-      else answerError(response, this.#deps.clock.now(), 'no-owner')
+      else answerError(response, this.#deps.clock.now(), this.#deps.store.failure)
     }
   }
 

@@ -39,7 +39,7 @@ export class FileCommits {
     if (answer !== 'ok' && !Array.isArray(answer)) return 'gone'
     // Owners up to 0.3.33 name none.
     const voters: readonly NodeIndex[] = answer === 'ok' ? store.keepersOf(file) : answer
-    return (await this.follow(file, facts, keepers, voters)) ? 'ok' : new Unanswered('no-owner')
+    return (await this.follow(file, facts, keepers, voters)) ? 'ok' : new Unanswered(store.failure)
   }
 
   /** The same for bytes that have come back. It repeats the commit of a file that has one, so it changes no row. False: not sure. */

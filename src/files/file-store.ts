@@ -1,4 +1,5 @@
 import type { FileFacts } from '../chat/ask.ts'
+import type { ErrorCode } from '../errors.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
@@ -38,6 +39,8 @@ export class FileUnavailable extends Error {
  * manifest exists before the first byte is stored, and as long as anybody may read the bytes.
  */
 export interface FileStore {
+  /** What clients are told if `keep` or `read` fails. */
+  readonly failure: ErrorCode
   /**
    * Begins to store a file that is still arriving. Null: `keep` will do it all. Whoever calls this
    * aborts the result in the end.

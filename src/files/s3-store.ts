@@ -60,6 +60,7 @@ interface Looked {
 export class S3Store implements FileStore {
   readonly left: readonly GroupId[] = []
   readonly isBehind = false
+  readonly failure = 'bucket-failed'
   readonly #deps: S3StoreDeps
   readonly #bucket: Bucket
   readonly #failed: Counter

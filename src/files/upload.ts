@@ -139,7 +139,7 @@ export class Uploads {
     if (!this.#shares.admits(address, maxUploads - this.#count)) return 'queue-full'
     if (declared > this.#deps.limits.maxFileBytes + formBytes) return 'too-large'
     if (this.#deps.space.isFull) return 'disk-full'
-    if (this.#deps.otherKeepers().length > 0) return 'no-owner'
+    if (this.#deps.otherKeepers().length > 0) return 'storage-differs'
     this.#open.set(++this.#count)
     this.#shares.take(address)
     let arrival: Arrival | undefined
@@ -282,7 +282,7 @@ export class Uploads {
     const keepers = store.keepersOf(file)
     const isKept = await store.keep(file, { path: writer.path, reader, type, early, by: who?.uid })
     // Owners up to 0.3.31 let an erasure of the user pass over a file that is still coming.
-    const revoked = isKept ? await this.#revoked(who) : 'no-owner'
+    const revoked = isKept ? await this.#revoked(who) : store.failure
     if (revoked !== null || said.isCancelled?.() === true) {
       await this.#deps.order(file, { kind: 'file-give-up' })
       return revoked ?? 'no-owner'

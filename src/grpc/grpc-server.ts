@@ -207,7 +207,8 @@ export class GrpcServer implements ConnectionServer {
         return { code: grpcStatus.deadlineExceeded, details: 'too slow' }
       const logged = { error: String(error) }
       if (!isCancelled) this.#deps.logger.error(logged, 'a file could not be taken or sent by gRPC')
-      return { code: grpcStatus.unavailable, details: 'the node has lost the file: try again' }
+      const details = 'the file could not be taken or sent: try again. The log of the node says why'
+      return { code: grpcStatus.unavailable, details }
     }
     return {
       LargeFileReceive: (

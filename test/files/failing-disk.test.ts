@@ -91,13 +91,13 @@ test('a node that fails to read an upload that it only passes on lacks no copy',
   world.keepers = [2]
   spoilSending()
   world.nodes.get(1)!.files.start()
-  expect(await upload()).toBe('no-owner')
+  expect(await upload()).toBe('no-copies')
   await expect.poll(missing, soon).toBe(0)
 })
 
 test('a keeper that fails to read an upload lacks its copy until that is removed', async () => {
   spoilSending()
-  expect(await upload()).toBe('no-owner')
+  expect(await upload()).toBe('no-copies')
   await expect.poll(missing, soon).toBe(1)
   world.nodes.get(1)!.files.start()
   await expect.poll(missing, soon).toBe(0)
@@ -139,7 +139,7 @@ test('uploads whose rests cannot be removed give their places back', async () =>
 
 test('the log says why a node could not keep its own copy of an upload', async () => {
   vi.spyOn(world.nodes.get(1)!.copies, 'place').mockRejectedValue(refusal('EACCES'))
-  expect(await upload()).toBe('no-owner')
+  expect(await upload()).toBe('no-copies')
   expect(world.warnings).toMatchObject([{ error: 'Error: EACCES' }])
 })
 

@@ -39,7 +39,7 @@ test.for([2, 3])('it is not acknowledged if node %i is down by then', async (dow
     world.keepers = [3]
     world.nodes.get(down)!.isUp = false
   }
-  expect(await upload(world, 9, move)).toBe('no-owner')
+  expect(await upload(world, 9, move)).toBe('no-copies')
   expect(world.unfinished()).toEqual([])
 })
 
