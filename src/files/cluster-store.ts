@@ -74,7 +74,7 @@ export class ClusterStore implements FileStore {
     this.#damaged = metrics.counter('files_damaged_total', 'Copies that were found damaged')
     this.#lacking = metrics.gauge('files_missing', 'Copies that this node should have and lacks')
     deps.copies.onReplaced = (file) => {
-      if (this.#toReplace.delete(file)) this.#countLacking()
+      if (this.#toReplace.delete(file)) this.countMissing()
     }
   }
 
@@ -184,7 +184,7 @@ export class ClusterStore implements FileStore {
         ? removeIfNeedless(file)
         : this.#deps.links.whileLeaving(file, () => removeIfNeedless(file)),
     )
-    this.#countLacking()
+    this.countMissing()
     if (failures.length > 0) throw failures[0] // only now: the others must not stay because of it
   }
 
@@ -201,19 +201,19 @@ export class ClusterStore implements FileStore {
     }
     this.#missing.note(partition, left.count)
     if (left.count > 0) await this.#missing.countAhead()
-    this.#countLacking()
+    this.countMissing()
     await someAtOnce(copiesAtOnce.count, wanted, async ([file, facts]) => {
       if (this.#toReplace.has(file)) await this.#underWay.run(facts.size, () => this.#repair(file))
       if (here.has(file)) return
       if (await this.#underWay.run(facts.size, () => this.#fetch(file, facts))) {
         this.#missing.note(partition, --left.count)
-        this.#countLacking()
+        this.countMissing()
       } else if (await this.#isLost(file, partition)) left.lost.add(file)
     })
     this.#missing.visited(partition, left)
   }
 
-  #countLacking(): void {
+  countMissing(): void {
     this.#lacking.set(this.#missing.count + this.#toReplace.size)
   }
 
@@ -255,7 +255,7 @@ export class ClusterStore implements FileStore {
       }
     } finally {
       postpone(damage, clock.monotonic())
-      this.#countLacking()
+      this.countMissing()
     }
   }
 

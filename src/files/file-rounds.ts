@@ -139,6 +139,7 @@ export class FileRounds {
     const { soonMs, roundMs } = this.#pauses
     const pauseMs = this.#deps.isBehind() ? soonMs : roundMs
     const isRound = clock.monotonic() - this.#roundAt >= pauseMs
+    if (isRound) this.#deps.store.countMissing()
     await this.#visitAll(
       new Set([...checks.open, ...(isRound ? this.#deps.partitions() : [])]),
       (partition) => checks.due(partition) !== null || (isRound && !this.#isResting(partition)),

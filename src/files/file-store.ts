@@ -71,6 +71,8 @@ export interface FileStore {
     isOwner: boolean,
     ended: readonly FileId[],
   ): Promise<void>
+  /** Sets the gauge of what is missing. A partition that has left this node is not tended again, and must not count any more. */
+  countMissing(): void
   /** Partitions that are placed elsewhere, while copies of their files are still here. */
   readonly left: readonly GroupId[]
   /** What keeps files from being stored, and what helps; empty: nothing that is known. */

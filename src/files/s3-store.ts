@@ -38,6 +38,8 @@ export interface S3StoreDeps {
   partitionOf(file: FileId): GroupId
   /** Partitions whose rows this node has. */
   held(): readonly GroupId[]
+  /** The term in which this node owns the partition. Undefined: it does not. */
+  ownedInTerm(partition: GroupId): number | undefined
   ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined>
   readonly clock: Clock
   readonly logger: Logger
@@ -84,12 +86,15 @@ export class S3Store implements FileStore {
   }
 
   get problem(): string {
-    const [untended] = this.#stillHere(this.#untended)
+    // A partition that has moved away may never be tended here again.
+    const [untended] = this.#deps.held().flatMap((partition) => this.#untended.get(partition) ?? [])
     return this.#refusal || this.#bucket.failure || untended || this.#loss
   }
 
+  /** The next visit may be long after the partition has got another owner, which counts for itself. */
   get #lost(): FileId[] {
-    return this.#stillHere(this.#looked).flatMap((it) => it.lost)
+    const owned = this.#deps.held().filter((it) => this.#deps.ownedInTerm(it) !== undefined)
+    return owned.flatMap((partition) => this.#looked.get(partition)?.lost ?? [])
   }
 
   get #loss(): string {
@@ -97,11 +102,6 @@ export class S3Store implements FileStore {
     const [first] = lost
     if (first === undefined) return ''
     return `the bucket ${this.#deps.settings.endpoint} lacks files: ${lost.length}, first ${first} (the object ${this.#keyOf(first)}). ${lostObjectCure}`
-  }
-
-  /** A partition that has moved away may never be tended here again. */
-  #stillHere<T>(all: ReadonlyMap<GroupId, T>): T[] {
-    return this.#deps.held().flatMap((partition) => all.get(partition) ?? [])
   }
 
   begin(): null {
@@ -171,8 +171,12 @@ export class S3Store implements FileStore {
       if (error instanceof BucketFailed) this.#untended.set(partition, error.message)
       throw error
     } finally {
-      this.#missing.set(this.#lost.length)
+      this.countMissing()
     }
+  }
+
+  countMissing(): void {
+    this.#missing.set(this.#lost.length)
   }
 
   async #compare(

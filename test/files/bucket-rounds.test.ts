@@ -4,8 +4,9 @@ import type { Manifest } from '../../src/chat/file-manifest.ts'
 import { FileRounds } from '../../src/files/file-rounds.ts'
 import { objectKey, S3Store } from '../../src/files/s3-store.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
-import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { silentLogger } from '../../src/ports.ts'
 import { VirtualTime } from '../group/virtual-time.ts'
+import { countingMetrics } from '../session/counting-metrics.ts'
 import type { Line } from './memory-bucket.ts'
 
 vi.mock('../../src/files/bucket.ts', () => import('./memory-bucket.ts'))
@@ -19,7 +20,7 @@ const named: Manifest = { ...unnamed, named: 1, file: { size: 1, type: '', hash:
 async function owner(manifest: Manifest | null, hasObject = manifest?.file !== undefined) {
   const time = new VirtualTime()
   const objects = new Map(hasObject ? [[key, Buffer.from('a')]] : [])
-  const now = { manifest, held: [1], requests: 0, losesAnswerTo: '' }
+  const now = { manifest, held: [1], isOwner: true, requests: 0, losesAnswerTo: '' }
   const line: Line = async (request) => (now.requests++, request(objects))
   const ask = async (_: string, { kind }: EntityRequest): Promise<EntityResponse | undefined> => {
     if (kind === 'file-sweep') now.manifest = null
@@ -27,7 +28,10 @@ async function owner(manifest: Manifest | null, hasObject = manifest?.file !== u
     const facts = now.manifest?.file
     return kind === 'file-sweep' || (facts === undefined ? null : { file: facts, shown: false })
   }
-  const deps = { ask, clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
+  const counts = new Map<string, number>()
+  const metrics = countingMetrics(counts)
+  const ownedInTerm = () => (now.isOwner && now.held.length > 0 ? 1 : undefined)
+  const deps = { ask, ownedInTerm, clock: time, timers: time, logger: silentLogger, metrics }
   const settings = { endpoint: '', accessKeyId: '', secretAccessKey: '', line }
   const cluster = { clusterId: 'us', incarnations: () => ['us'], held: () => now.held }
   const store = new S3Store({ ...deps, ...cluster, settings, partitionOf: () => 1 })
@@ -47,12 +51,11 @@ async function owner(manifest: Manifest | null, hasObject = manifest?.file !== u
       if (now.manifest !== null) yield [file, now.manifest]
     },
     applied: () => undefined,
-    ownedInTerm: () => 1,
     graceMs: 1,
   }).start()
   const rounds = (): Promise<unknown> => time.advance(100_000)
   await rounds()
-  return { now, objects, store, guard, rounds }
+  return { now, objects, store, guard, rounds, missing: () => counts.get('files_s3_missing') }
 }
 
 test('a file that is uploaded and taken down between two rounds leaves the bucket, with one request', async () => {
@@ -80,9 +83,15 @@ test.for(['file-sweep', 'file-find'])(
 )
 
 test('a node does not say what the bucket lacks of a partition that has left it', async () => {
-  const { now, store, rounds } = await owner(named, false)
-  expect(store.problem).toContain(file)
+  const { now, store, rounds, missing } = await owner(named, false)
+  expect([store.problem, missing()]).toEqual([expect.stringContaining(file), 1])
   now.held = []
   await rounds()
+  expect([store.problem, missing()]).toEqual(['', 0])
+})
+
+test('nor of one that another node owns now, before its next visit there', async () => {
+  const { now, store } = await owner(named, false)
+  now.isOwner = false
   expect(store.problem).toBe('')
 })

@@ -63,6 +63,7 @@ export function storeOf(
     incarnations: () => disks,
     partitionOf: () => 1,
     held: () => [1],
+    ownedInTerm: () => 1,
     ask,
     clock: { now: Date.now, monotonic: () => 1 },
     logger,

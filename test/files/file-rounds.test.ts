@@ -36,6 +36,7 @@ function roundsOf(changes: Rounds): FileRounds {
     logger: silentLogger,
     metrics: noMetrics,
     ...changes,
+    store: { ...changes.store, countMissing() {} },
   })
 }
 
