@@ -48,11 +48,11 @@ export const limits = {
 } as const
 
 /**
- * A copy of a text. In V8 a part that was cut from a text keeps all of it in memory. So copy what is kept for long: bounds
- * count it as short, and the rest may be a password.
+ * A copy of a text, or of another value that JSON can carry. In V8 a part that was cut from a text keeps all of it in memory, and
+ * msgpackr cuts short texts from one of up to 6 kB. So copy what is kept for long: bounds count it as short, and the rest may be a password.
  */
-export function ownText(part: string): string {
-  return JSON.parse(JSON.stringify(part)) as string
+export function ownJson<T extends object | string | number | boolean | null>(value: T): T {
+  return JSON.parse(JSON.stringify(value)) as T
 }
 
 /** Memory that many objects of a node use together, up to one bound. Each adds what it takes and gives back. */

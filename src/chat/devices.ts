@@ -1,9 +1,9 @@
 import { uniqueNameKey } from '../ids/routing-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'
+import { ownJson } from '../limits.ts'
 import type { Row } from './entity.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Json, SessionId } from './command.ts'
-import { ownJson } from './json-memory.ts'
 import { fromJsonRow } from './row-bytes.ts'
 
 /** Devices of one user. Above: the one that has not registered for longest is forgotten. */

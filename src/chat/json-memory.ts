@@ -17,14 +17,6 @@ const smallNumber = /^\d{1,4}$/
 /** With one of these, each character of a text takes two bytes. */
 const wideCharacter = /[\u0100-\uffff]/
 
-/**
- * As `ownText` in limits.ts, for all texts in a value. msgpackr cuts short texts that come over a link from one of up to 6 kB,
- * and the sender chooses what else stands there. `value` has only what JSON can carry.
- */
-export function ownJson<T extends object | Json>(value: T): T {
-  return JSON.parse(JSON.stringify(value)) as T
-}
-
 export interface JsonSize {
   /** At all depths, without the outermost. */
   values: number

@@ -1,5 +1,6 @@
+import { ownJson } from '../limits.ts'
 import type { Json } from './command.ts'
-import { jsonSize, maxNumbered, ownJson } from './json-memory.ts'
+import { jsonSize, maxNumbered } from './json-memory.ts'
 
 /** "Clear this value" on the wire (protocol.md 2.1). JSON null means "no change". */
 export const clearMark = '\u2421'

@@ -1,4 +1,4 @@
-import { ownText } from '../limits.ts'
+import { ownJson } from '../limits.ts'
 
 /** Marks on one letter; Burmese and Tibetan need five. Above: it is no name. */
 const maxMarks = 6
@@ -21,7 +21,7 @@ const odd = [
  * Only what has marks is composed, so the names from up to 0.3.8, which have none, stay as they are.
  */
 export function normalName(said: string): string {
-  const name = ownText(said.toLowerCase())
+  const name = ownJson(said.toLowerCase())
   // To compose a long run of marks takes seconds.
   if (!/\p{M}/u.test(name) || tooManyMarks.test(name)) return name
   return name

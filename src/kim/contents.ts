@@ -1,5 +1,5 @@
 import { plainText } from '../chat/plain-text.ts'
-import { ownText } from '../limits.ts'
+import { ownJson } from '../limits.ts'
 import type { DataObject } from '../session/client-protocol.ts'
 
 /** What KIM calls the content of a message. */
@@ -80,6 +80,6 @@ export function withoutContent({ topic, from, ts, seq }: DataObject): DataObject
 /** A message that says the same to KIM's clients, if it is cut to `length`, and holds nothing else. */
 export function convertedTo(length: number, data: DataObject): DataObject {
   const { type, body, extra } = cutTo(length, kimContentOf(data))
-  const head = { kim: { type, extra: ownText(extra) } }
-  return { ...withoutContent(data), head, content: ownText(body) }
+  const head = { kim: { type, extra: ownJson(extra) } }
+  return { ...withoutContent(data), head, content: ownJson(body) }
 }

@@ -5,7 +5,7 @@ import type { UserCard } from '../chat/command.ts'
 import { parseTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { ownText } from '../limits.ts'
+import { ownJson } from '../limits.ts'
 import { askAgain, isPassing } from '../session/translated-client.ts'
 import type { TranslatedClient } from '../session/translated-client.ts'
 import { askEach } from './accounts.ts'
@@ -151,7 +151,7 @@ export class Groups {
     const { name, avatar } = shownOf(card?.public)
     return {
       account,
-      alias: ownText(name.slice(0, maxAliasLength).replace(/\p{Surrogate}$/u, '')),
+      alias: ownJson(name.slice(0, maxAliasLength).replace(/\p{Surrogate}$/u, '')),
       avatar: avatar.length > maxAvatarLength ? '' : avatar,
       joinTime: secondsOf(row?.joined ?? 0),
     }

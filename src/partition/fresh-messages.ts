@@ -1,5 +1,5 @@
 import type { StoredMessage } from '../chat/message-row.ts'
-import { ownText } from '../limits.ts'
+import { ownJson } from '../limits.ts'
 import type { Effect } from './effect.ts'
 import { isMessageRow } from './rows.ts'
 
@@ -21,7 +21,7 @@ export class FreshMessages {
     const weight = this.#weight + weightOf(message)
     if (weight > maxFreshWeight) return
     const { from, ts, head, content } = message
-    this.#messages.set(number, { from, ts, head: head && ownText(head), content: ownText(content) })
+    this.#messages.set(number, { from, ts, head: head && ownJson(head), content: ownJson(content) })
     this.#weight = weight
   }
 

@@ -22,7 +22,7 @@ import { topicFromKey } from '../ids/topic-key.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { ownText } from '../limits.ts'
+import { ownJson } from '../limits.ts'
 import type { PartitionRows } from './partition-rows.ts'
 import {
   accountRange,
@@ -199,7 +199,7 @@ const maxNameLength = 256
 function nameIn(shown: Json | undefined): string {
   const name = isObject(shown) ? shown['fn'] : undefined
   if (typeof name !== 'string') return ''
-  return ownText(name.slice(0, maxNameLength).replace(/\p{Surrogate}$/u, ''))
+  return ownJson(name.slice(0, maxNameLength).replace(/\p{Surrogate}$/u, ''))
 }
 
 /** A page of the audit log `name`, which has `count` entries. Newest first. */

@@ -1,7 +1,7 @@
 import { BlockList, isIP, SocketAddress } from 'node:net'
 import type { IncomingHttpHeaders } from 'node:http'
 import parseForwarded from 'forwarded-parse'
-import { ownText } from '../limits.ts'
+import { ownJson } from '../limits.ts'
 
 /** Proxies of one request that are examined, from the right. */
 const maxHops = 32
@@ -84,7 +84,7 @@ function standardHopsOf(header: string): string[] {
 /** Removes brackets and port. Null for names and anything else that is no address. */
 function plainAddress(hop: string): string | null {
   const text = hop.trim().replace(/^\[(.*)\](?::\d+)?$|^([\d.]+):\d+$/, '$1$2')
-  return isIP(text) === 0 ? null : canonicalAddress(ownText(text))
+  return isIP(text) === 0 ? null : canonicalAddress(ownJson(text))
 }
 
 /**
