@@ -253,7 +253,7 @@ const give = operation({
     if (typeof changed === 'boolean') return { changed }
     throw new Problem(
       'policy',
-      'they are no full member of this group, have blocked it, or are suspended',
+      'they are no full member of this group, have blocked it, or are suspended. If you have just resumed them, ask again',
     )
   },
 })

@@ -36,6 +36,8 @@ interface Stay {
   endedAt: number
   /** Somebody has begun to end it. */
   isInDoubt: boolean
+  /** Its log-out has yielded to a login that seemed later, also at the second try. */
+  hasYielded?: boolean
 }
 
 class Notices implements Story {
@@ -142,6 +144,8 @@ class Notices implements Story {
       const revived = request.kind === 'device-add' ? this.#revive(stay) : []
       const answer = await hub.order(entity, request, until)
       if (answer === null) this.#end(revived)
+      if (request.kind === 'device-remove' && request.now !== undefined)
+        stay.hasYielded = answer === 'later'
       if (request.kind === 'device-add' && answer === true) {
         stay.registeredAt = this.#now
         this.#end(earlier.filter((it) => it.uid !== uid && !rivals.includes(it)))
@@ -178,7 +182,12 @@ class Notices implements Story {
     const stays = this.#stays.filter((stay) => stay.phone === phone && stay.uid === last.uid)
     last.isInDoubt = true
     last.session.device = ''
-    void tellDevice(last.session, phone)?.then(() => this.#end(stays))
+    const saidAt = this.#now
+    void tellDevice(last.session, phone)?.then(() => {
+      // One that is held up may take a login by a clock that is ahead for a later one (docs/internals/push.md).
+      const isMisled = skewOf(this.#world) > 0 && last.hasYielded === true && this.#now > saidAt
+      if (!isMisled) this.#end(stays)
+    })
   }
 
   #end(stays: readonly Stay[]): void {

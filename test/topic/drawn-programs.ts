@@ -67,6 +67,8 @@ interface Customer {
   readonly uid: string
   state: 'ok' | 'susp'
   fn: string
+  /** In this round. Their topics may not have heard of it yet (api.md). */
+  isResumed?: boolean
 }
 
 /** A call, and what the program notes when it has the answer. */
@@ -108,7 +110,8 @@ class Program {
     const { uid } = user
     const who = this.#dice.pick([uid, name])
     const path = `/v1/users/${who}`
-    if (user.state === 'susp') return [[`POST ${path}/resume`, {}, () => (user.state = 'ok')]]
+    const resume = () => Object.assign(user, { state: 'ok', isResumed: true })
+    if (user.state === 'susp') return [[`POST ${path}/resume`, {}, resume]]
     const steps: Step[] = [
       [`POST /v1/users/${name}/tokens`, {}],
       [`PATCH ${path}`, { public: { fn } }, () => (user.fn = fn)],
@@ -162,6 +165,9 @@ class Program {
           const isOld = ({ name, uid }: Customer): boolean =>
             error.message.endsWith(uid) ||
             error.message.startsWith(`${name} was taken a moment ago`)
+          const isEarly = ({ uid, name, isResumed }: Customer): boolean =>
+            isResumed === true && [uid, name].some((who) => line.endsWith(`/owner/${who}`))
+          if (error.status === 422 && [...this.#users].some(isEarly)) return
           if (error.status < 500 && !this.#deleted.some(isOld))
             end(() => this.found.push(`${line}: ${error.status} ${error.message}`))
         },
@@ -179,6 +185,7 @@ class Program {
       if (truth !== noted.join()) this.found.push(`${path} is ${truth}, and not ${noted.join()}`)
     }
     this.#hasManaged = false
+    for (const user of this.#users) user.isResumed = false
     for (const { name, uid, state, fn } of this.#users)
       await compare(`/v1/users/${name}`, (it) => [it.user, it.state, it.public.fn], [
         uid,
