@@ -1,5 +1,7 @@
+import { sometimes } from '../assert.ts'
 import type { EvictEvent, TopicEvent } from '../chat/event.ts'
 import { clientTopicName } from '../ids/topic-name.ts'
+import type { UserId } from '../ids/user-id.ts'
 import type { Attachment } from './attachment.ts'
 import type { Streamed } from './backlog.ts'
 import type { ProxyDeps } from './proxy-deps.ts'
@@ -18,6 +20,25 @@ export function evictUser(proxy: ProxyTopic, event: EvictEvent, deps: ProxyDeps)
       tellEvicted(proxy, attachment, event.unsub, deps.now())
   }
   if (proxy.isIdle) deps.idle(proxy)
+}
+
+/**
+ * A reader of a channel became a member, or a member a reader, and the eviction between the two was lost. Clients know the topic by
+ * the other name, and would take no message under the new one.
+ */
+export function evictRenamed(
+  proxy: ProxyTopic,
+  uid: UserId,
+  reads: boolean,
+  deps: ProxyDeps,
+): void {
+  const event = { kind: 'evict', uid, unsub: false } as const
+  for (const attachment of proxy.sessions.ofUser(uid)) {
+    if (attachment.asChan === reads || !takeOut(proxy, attachment, event, deps)) continue
+    sometimes(true, 'topic: a reader of a channel became a member, or a member a reader')
+    tellEvicted(proxy, attachment, false, deps.now())
+    if (proxy.isIdle) deps.idle(proxy)
+  }
 }
 
 /**

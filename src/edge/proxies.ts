@@ -208,7 +208,7 @@ export class Proxies {
     if (proxy === undefined || current === undefined) return this.#dropped(request.topic, from)
     if (current !== attachment) return // the session left and asked again, so the answer to the later request counts
     this.#reports.use(proxy)
-    attachment.asChan ||= asChan
+    attachment.asChan = request.asChan || asChan
     attachment.isInChannel = isChannel
     if (!attachment.live) attachment.clear = clear ?? null
     attachment.resumes = request.cursor !== undefined

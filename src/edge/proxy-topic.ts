@@ -11,7 +11,7 @@ import { AttachedSessions } from './attached-sessions.ts'
 import { type Attachment, deletesMissed } from './attachment.ts'
 import { changesRights, isDeletion, maxBacklog, thinnedOut, withoutRightsOf } from './backlog.ts'
 import type { Streamed } from './backlog.ts'
-import { evictAll, evictUser, takesOut } from './evictions.ts'
+import { evictAll, evictRenamed, evictUser, takesOut } from './evictions.ts'
 import { FanOut, newsOf } from './fan-out.ts'
 import { type KnownMembers, knownMembersOf } from './known-members.ts'
 import { KnownWatchers } from './known-watchers.ts'
@@ -101,10 +101,7 @@ export class ProxyTopic {
   grant(term: Term, uid: UserId, want: number, given: number, reader: boolean): void {
     this.#follow(term)
     this.#supersede([[uid, want, given, true, reader]])
-    const turns = this.rights.set(uid, want, given, true, reader)
-    const others = turns ? this.sessions.ofUser(uid) : []
-    for (const other of others) other.asChan ||= reader // they may be of the user's time as a member
-    this.#fanOut.pauseOrGoOn(others)
+    this.#setRights({ uid, want, given, member: true, reader })
   }
 
   /**
@@ -237,8 +234,8 @@ export class ProxyTopic {
     if (!this.#follow(term)) return
     for (const event of events) this.receive(event)
     this.#fanOut.flush()
-    const hasMessages = events.some(({ kind }) => kind === 'data')
-    if (hasMessages && !this.#isRead()) this.#deps.numbersOnly(this, true)
+    if (events.some(({ kind }) => kind === 'data') && !this.#isRead())
+      this.#deps.numbersOnly(this, true)
   }
 
   /** The owner has left out messages, because nobody here might read them. */
@@ -387,14 +384,18 @@ export class ProxyTopic {
     return false
   }
 
-  #modes({ uid, want, given, member, reader = false }: Omit<ModesEvent, 'kind'>): void {
-    const before = this.rights.of(uid)
-    const turns = this.rights.set(uid, want, given, member, reader)
-    if (turns) this.#fanOut.pauseOrGoOn(this.sessions.ofUser(uid))
+  #modes(modes: Omit<ModesEvent, 'kind'>): void {
+    const { uid, want, given, member } = modes
+    const isNew = this.rights.of(uid) === undefined
+    this.#setRights(modes)
     if ((this.name as string) === uid) this.#deps.ownRights(uid, want & given)
-    if (member && before === undefined) tellReturn(this, uid)
-    if (!member || (before?.reader ?? false) === reader) return
-    sometimes(true, 'topic: a reader of a channel became a member, or a member a reader')
-    for (const attachment of this.sessions.ofUser(uid)) attachment.asChan = reader
+    if (member && isNew) tellReturn(this, uid)
+  }
+
+  #setRights({ uid, want, given, member, reader = false }: Omit<ModesEvent, 'kind'>): void {
+    const isRenamed = this.rights.of(uid)?.reader === !reader
+    const turns = this.rights.set(uid, want, given, member, reader)
+    if (member && (isRenamed || turns)) evictRenamed(this, uid, reader, this.#deps)
+    if (turns) this.#fanOut.pauseOrGoOn(this.sessions.ofUser(uid))
   }
 }

@@ -3,6 +3,7 @@ import type { Command } from '../../src/chat/command.ts'
 import { grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { group, Scene } from '../conformance/topic.ts'
+import { unheard, ways } from './unheard.ts'
 import { Client } from './world.ts'
 
 /** Readers of a channel: what they are told, under which name, and what of them others see (protocol.md 2.15, 6.1). */
@@ -151,6 +152,30 @@ test('a reader who is made a full member hears like one, and under the grp name'
   owner.send(channel, note('kp'))
   await world.settle()
   expect(reader.got.map((m) => m.data?.from ?? m.info?.what)).toEqual([owner.uid, 'kp'])
+})
+
+test.for(ways)('who became a member or a reader unheard is evicted when %s', async (way) => {
+  const { world, owner, member, reader } = await scene()
+  const [reads, writes] = [
+    new Client(world, 3, reader.uid, 'r'),
+    new Client(world, 3, member.uid, 'w'),
+  ]
+  const other = new Client(world, 2, member.uid, 'other')
+  await reads.sub(channel, {}, chn)
+  await writes.sub(channel)
+  const change = async (): Promise<void> => {
+    await owner.ask(channel, { kind: 'set', sub: { user: reader.uid, mode: 'JRWPS' } })
+    await other.ask(channel, { kind: 'leave', unsub: true })
+    await other.sub(channel, {}, chn)
+    owner.publish(channel, 'hello')
+    await world.settle()
+  }
+  await unheard(world, change, way)
+  expect([reads, writes].map(({ got }) => got.at(-1).ctrl)).toMatchObject([
+    { code: 205, topic: chn, params: { unsub: false } },
+    { code: 205, topic: channel, params: { unsub: false } },
+  ])
+  expect(text(reads) + text(writes)).not.toContain('hello')
 })
 
 test('with ims, the list takes back the name under which a device knew the channel', async () => {
