@@ -294,6 +294,7 @@ export class FlotillaClient {
     const body = { topic, what, ...more }
     if (what === 'topic') return await this.#giveUp('del', body)
     const { outcome } = await this.request('del', body)
+    if (what === 'msg' && outcome.kind === 'unknown') this.#feeds.attachAgain(topic)
     const since = outcome.kind === 'ok' ? outcome.params['del'] : undefined
     if (since === undefined || this.#isLoose(topic)) return outcome
     const ranges = await this.request('get', { topic, what: 'del', del: { since } })

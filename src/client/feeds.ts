@@ -79,6 +79,8 @@ export class Feeds {
     if (meta !== undefined) this.#takeMeta(meta)
     if (info !== undefined)
       for (const reader of this.of(info.topic)) this.#tell(reader, (it) => it.info?.(info))
+    for (const reader of this.of(withOtherRights(object, this.#session.user) ?? ''))
+      this.#tell(reader, (it) => it.rights?.())
     if (pres === undefined) return
     // On nodes up to 0.4.3 a deleted topic tells only `me`. The notice may be old, so an attach decides.
     if (pres.what === 'gone') this.attachAgain(pres.src!)
@@ -142,6 +144,7 @@ export class Feeds {
         this.#rename(subscription, outcome.topic ?? topic)
         subscription.isAttached = true
         const { seq } = outcome.params
+        subscription.isResumed = typeof seq === 'number'
         if (place !== null && typeof seq === 'number') {
           subscription.resumed(seq, place)
           subscription.wasAttached = true
@@ -212,6 +215,8 @@ export class Feeds {
       // If it was detached meanwhile, the next attach shows whether it can go on.
       if (!subscription.fetched(span, outcome.kind === 'ok')) return
       if (outcome.kind === 'ok') this.#fetch(subscription)
+      // Without R it waits like any other stream from a cursor.
+      else if (outcome.code === 403 && subscription.isResumed) this.#detachedByServer(subscription)
       else if (isFinal(outcome)) this.end(subscription, outcome)
       else this.#later(subscription, (next) => this.#fetch(subscription, next), pauseMs)
     })
@@ -249,6 +254,12 @@ export class Feeds {
     subscription.topic = topic
     this.#add(subscription)
   }
+}
+
+/** The topic in which the user has other rights now. The session that has changed them learns it only from its answer, however late. */
+function withOtherRights({ ctrl, pres }: ServerObject, user: string | null): string | undefined {
+  if (pres?.what === 'acs' && (!pres.src || pres.src === user)) return pres.topic
+  return ctrl?.params?.['acs'] && !ctrl.params['user'] ? ctrl.topic : undefined
 }
 
 /** Pause before repeating a request that the server could not answer, ms. It doubles with each failure. */

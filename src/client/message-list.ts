@@ -42,6 +42,8 @@ export class MessageList {
   /** Counts the times that it began to ask for deletions. Only the last one goes on. */
   #deletedTurn = 0
   #subscription: Subscription | null = null
+  /** Of the last page of history. Unlike the end of the subscription, it may pass. */
+  #refusal: CallOutcome | null = null
 
   /**
    * `since`: the first wanted seq; default: that of the last `keep`. `keep`: above that, the oldest are left out.
@@ -89,14 +91,10 @@ export class MessageList {
       const { outcome, subscription } = await this.#client.subscribe(this.#topic, {
         since: this.#since,
         data: (data) => turn === this.#turn && this.#add(turn, data),
-        pres: (pres) => {
-          this.#remove(deletedBy({ pres }))
-          // Who may not read hears of no deletions.
-          const isOwn = !pres.src || pres.src === this.#client.user
-          if (pres.what === 'acs' && isOwn) void this.#readDeleted(turn)
-        },
+        pres: (pres) => this.#remove(deletedBy({ pres })),
         meta: (meta) => this.#remove(deletedBy({ meta })),
-        attached: () => void this.#readDeleted(turn),
+        attached: () => this.#catchUp(turn),
+        rights: () => this.#catchUp(turn),
         ended: (why) => turn === this.#turn && this.#change({ ended: why }),
       })
       if (turn !== this.#turn) {
@@ -110,6 +108,16 @@ export class MessageList {
       if (isFinal(outcome)) return this.#change({ ended: outcome })
       await this.#pause()
     }
+  }
+
+  /** Who is away or may not read hears of no deletions, and gets no history. */
+  #catchUp(turn: number): void {
+    void this.#readDeleted(turn)
+    if (this.#isRefused) void this.#readOlder(turn, this.#since!)
+  }
+
+  get #isRefused(): boolean {
+    return this.#refusal !== null && this.#shown.ended === this.#refusal
   }
 
   /** Some may have been deleted while there was no connection. An answer may list only a part, up to its `clear`. */
@@ -136,6 +144,7 @@ export class MessageList {
     let emptyPages = 0
     const versions = this.#versions
     while (turn === this.#turn && versions.wantsOlder) {
+      const asked = this.#deletedTurn
       const { outcome, messages } = await this.#client.history(
         this.#topic,
         { before: versions.first ?? live, limit: 100 },
@@ -143,9 +152,15 @@ export class MessageList {
       )
       // If the list has got full meanwhile, it has dropped the edits that waited for this page.
       if (turn !== this.#turn || !versions.wantsOlder) return
-      if (isFinal(outcome)) return this.#change({ ended: outcome })
-      if (outcome.kind !== 'ok') await this.#pause()
-      else if (messages.length > 0) {
+      // It may be of before the latest attach or change of rights.
+      if (isFinal(outcome) && asked === this.#deletedTurn)
+        return this.#change({ ended: (this.#refusal = outcome) })
+      if (outcome.kind !== 'ok') {
+        await this.#pause()
+        continue
+      }
+      if (this.#isRefused) this.#change({ ended: null })
+      if (messages.length > 0) {
         emptyPages = 0
         versions.addOlder(messages)
         const lastSeq = this.#shown.lastSeq ?? messages.at(-1)!.seq

@@ -13,6 +13,8 @@ export interface TopicHandlers {
   meta?(meta: Meta): void
   /** Attached, for the first time or again. */
   attached?(outcome: CallOutcome): void
+  /** The user has other rights in the topic. `pres` does not tell of a change that this client has made. */
+  rights?(): void
   /**
    * The subscription is over and will not come back: the user left, blocked the topic or was
    * removed, the topic was deleted, or the server refused. 303: a reader of a channel is a member now, and `params.topic` names the group.
@@ -41,6 +43,8 @@ export class Subscription {
   isAttaching = false
   /** True once it was attached. Only then does a reconnect attach it again. */
   wasAttached = false
+  /** The server goes on from a cursor, and stands still while the user may not read. */
+  isResumed = false
   /** Deliveries go on after a handler has thrown, so a fetch may be due. */
   wentOn?: () => void
   readonly handlers: SubscribeOptions

@@ -81,3 +81,15 @@ test('a list that was refused older messages gets them when it may read again', 
   cluster.publish('slf', 'usrBen', 'new')
   await expect.poll(() => seqsOf(list)).toEqual([1, 2])
 })
+
+test('a subscription that is refused the messages of a hole waits, as its stream does', async () => {
+  const heard: unknown[] = []
+  await client.subscribe('slf', {
+    data: ({ seq }) => heard.push(seq),
+    ended: (why) => heard.push(why),
+  })
+  atNextPage(() => 403)
+  await client.publish('slf', 'the hole', { noecho: true })
+  cluster.publish('slf', 'usrBen', 'next')
+  await expect.poll(() => heard, { timeout: 4_000 }).toEqual([1, 2])
+})

@@ -183,6 +183,38 @@ test('a list says that it has ended for as long as its user may not read', async
   expect(list.current().ended).toBeNull()
 })
 
+test('a list goes on when its own client asks for the right to read again', async () => {
+  const { ann, bob, topic, shown } = await listOfMember()
+  await bob.client.set(topic, { sub: { mode: 'JWP' } })
+  await ann.client.del(topic, 'msg', { delseq: [{ low: 1 }], hard: true })
+  await bob.client.set(topic, { sub: { mode: 'JRWP' } })
+  await vi.waitFor(() => expect(shown()).toEqual(['b']), 4_000)
+})
+
+test('a list that was refused shows the messages when its user may read, without a new one', async () => {
+  const { ann, bob, topic } = await listOfMember()
+  await ann.client.set(topic, { sub: { user: bob.user, mode: 'JWP' } })
+  const list = new MessageList(bob.client, topic)
+  list.subscribe(() => {})
+  await vi.waitFor(() => expect(list.current().ended).toMatchObject({ code: 403 }), 10_000)
+  await ann.client.set(topic, { sub: { user: bob.user, mode: 'JRWP' } })
+  await vi.waitFor(() => expect(list.current().messages).toHaveLength(2), 4_000)
+  expect(list.current().ended).toBeNull()
+})
+
+test('a list leaves out what its client has deleted, although the answer came too late', async () => {
+  const { bob, topic, shown } = await listOfMember()
+  const { client } = bob
+  const request = client.request.bind(client)
+  client.request = async (...asked) => {
+    client.request = request
+    await request(...asked)
+    return { outcome: { kind: 'unknown', code: 0, text: 'timeout' }, metas: [] }
+  }
+  await client.del(topic, 'msg', { delseq: [{ low: 1 }] })
+  await vi.waitFor(() => expect(shown()).toEqual(['b']), 4_000)
+})
+
 test('a list leaves out what its client has deleted, although the node could not say what that was', async () => {
   const { bob, topic, shown } = await listOfMember()
   const { client } = bob
