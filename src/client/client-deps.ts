@@ -8,6 +8,19 @@ export interface ClientDeps {
   readonly clock: Clock
   readonly timers: Timers
   readonly random: Random
+  /** Missing: the WebSocket of the platform. */
+  readonly socket?: (url: string) => AnySocket
+}
+
+/** What the WebSockets of all platforms have. */
+export interface AnySocket {
+  onopen: () => void
+  onmessage: (event: { readonly data: unknown }) => void
+  /** Browsers do not say why a connection failed; ws does. */
+  onerror: (event: { readonly message?: string }) => void
+  onclose: (event: { readonly code: number; readonly reason: string }) => void
+  send(text: string): void
+  close(): void
 }
 
 /** Nearly 25 days. A longer wait is cut to this, because the platform would end it at once. */

@@ -1,7 +1,7 @@
 import NodeSocket from 'ws'
 import type { Cancel } from '../ports.ts'
 import type { ServerObject } from './protocol.ts'
-import type { ClientDeps } from './client-deps.ts'
+import type { AnySocket, ClientDeps } from './client-deps.ts'
 import { LongPauses } from './long-pauses.ts'
 import type { LongestPause } from './long-pauses.ts'
 
@@ -39,17 +39,6 @@ const PlatformSocket = ('terminate' in NodeSocket.prototype
   ? NodeSocket
   : globalThis.WebSocket) as unknown as new (url: string) => AnySocket
 
-/** What all of them have. */
-interface AnySocket {
-  onopen: () => void
-  onmessage: (event: { readonly data: unknown }) => void
-  /** Browsers do not say why a connection failed; ws does. */
-  onerror: (event: { readonly message?: string }) => void
-  onclose: (event: { readonly code: number; readonly reason: string }) => void
-  send(text: string): void
-  close(): void
-}
-
 /** A text that the server answers with `0` (protocol.md 1.3): browsers cannot send pings. */
 const probe = '1'
 const probeAnswer = '0'
@@ -83,7 +72,7 @@ export class Connection {
     this.#events = events
     this.#deps = deps
     this.#heardAt = deps.clock.monotonic()
-    this.#socket = openSocket(options)
+    this.#socket = openSocket(options, deps)
     this.#socket.onopen = () => this.#opened()
     this.#socket.onmessage = ({ data }) => this.#hear(data)
     this.#socket.onerror = ({ message }) =>
@@ -168,8 +157,12 @@ export class Connection {
   }
 }
 
-function openSocket({ address, apiKey, secureContext, serverName }: ConnectionOptions): AnySocket {
+function openSocket(
+  { address, apiKey, secureContext, serverName }: ConnectionOptions,
+  { socket }: ClientDeps,
+): AnySocket {
   const url = channelUrl(address, apiKey)
+  if (socket !== undefined) return socket(url)
   if (secureContext === undefined) return new PlatformSocket(url)
   // Only ws can be told whom to trust.
   const tls = { secureContext, ...(serverName !== undefined && { servername: serverName }) }
