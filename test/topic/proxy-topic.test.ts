@@ -230,7 +230,7 @@ test.each([mode, mode & ~R])(
   },
 )
 
-test('a paused stream of a removed member goes on as that of a reader, who learns no authors', () => {
+test('a paused stream of a removed member ends when they read the channel, so they learn no authors', () => {
   const { proxy, session } = proxyWorld(mode)
   const attachment = session('back')
   attachment.resumes = true
@@ -238,7 +238,7 @@ test('a paused stream of a removed member goes on as that of a reader, who learn
   proxy.watched(1, 0, [[uid, 0, 0, false, false]])
   // Another session of the user begins to read the channel.
   proxy.grant(1, uid, mode, mode, true)
-  expect([attachment.isPaused, attachment.asChan]).toEqual([false, true])
+  expect(attachment.live).toBe(false)
 })
 
 test('of two catch-ups the first does not bring back a right that was taken before the end of the second', () => {
