@@ -106,11 +106,8 @@ export class Answering {
     parts: readonly ReplyPart[],
   ): readonly ReplyPart[] {
     for (const [i, part] of parts.entries()) {
-      if (part.kind === 'ctrl') {
-        // Apps ask only for deletions behind the highest number that they know.
-        if (part.params?.['del'] !== undefined) to.sendKept?.()
-        to.deliver(replyMessage(addressee, part, ts))
-      } else if (part.kind === 'meta' && part.peer === undefined && part.cards !== true) {
+      if (part.kind === 'ctrl') to.deliver(replyMessage(addressee, part, ts))
+      else if (part.kind === 'meta' && part.peer === undefined && part.cards !== true) {
         this.#writePart(to, addressee, part, ts)
       } else return parts.slice(i)
     }
@@ -236,7 +233,8 @@ export class Answering {
     // One question for its place in the list, and one for its row.
     debts.charge(payer, part.topics.length * 2 * work.question)
     const frames = new ListFrames(to, ts)
-    const offline = (topic: TopicName) => this.#deps.proxies.get(topic)?.shownOffline(uid)
+    // A new owner may not have known better yet than that nobody is online.
+    const offline = (topic: TopicName) => this.#deps.proxies.get(topic)?.known.doubt(uid)
     const list = (until: number) =>
       meList(
         neededList(reader.subscriber, part),

@@ -33,6 +33,15 @@ export class AttachedSessions extends SmallMap<SessionId, Attachment> {
     this.#byUser = null
   }
 
+  get hasLive(): boolean {
+    for (const { live } of this.values()) if (live) return true
+    return false
+  }
+
+  users(): readonly UserId[] {
+    return [...this.values()].map(({ uid }) => uid)
+  }
+
   /** The sessions of one user. */
   ofUser(uid: UserId): readonly Attachment[] {
     if (this.size <= maxUnsorted && this.#byUser === null) {

@@ -285,7 +285,10 @@ export class FanOut {
       else subscriber.deliver(frame())
     }
     const notice = (): void => attachment.notice(tell, isUndoable(event))
-    if (!isOwn || isRepeated) notice()
+    const isCrossed =
+      event.what === 'acs' &&
+      attachment.ownNews?.rights.take(this.#about(event), whose(event, reader, onMe), isOwn, notice)
+    if (!isOwn || isRepeated || isCrossed === true) notice()
     else if (!isOfNote(event)) attachment.ownNews?.add(this.#about(event), notice)
   }
 
@@ -330,6 +333,11 @@ function isOfNewRow({ unlessAttachedTo }: PresEvent): boolean {
  */
 function fetchAgain({ act: _act, dacs: _dacs, ...news }: PresEvent): PresEvent {
   return { ...news, what: 'upd' }
+}
+
+/** Whose rights an `acs` is about. */
+function whose({ src, tgt }: PresEvent, { uid }: Reader, onMe: boolean): UserId {
+  return ((onMe ? tgt : src) ?? uid) as UserId
 }
 
 /** True if an older list or description says otherwise. */

@@ -1,9 +1,11 @@
 import { J, P, R } from '../chat/access-mode.ts'
+import type { PresEvent } from '../chat/event.ts'
 import { maxSmallGroup } from '../chat/large-group.ts'
 import { dacsOf, pres } from '../chat/turn.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { MemberModes } from '../wire/topic-messages.ts'
+import type { Streamed } from './backlog.ts'
 import type { FanOut } from './fan-out.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 
@@ -65,13 +67,27 @@ export function tellToFetch(proxy: ProxyTopic, uid: UserId): void {
 
 /** In full: apps apply each `acs` to the rights that they know, so no later one would mend them. */
 function tellRights(proxy: ProxyTopic, [uid, want, given]: MemberModes): void {
-  const known = proxy.rights.of(uid)
-  if (known === undefined) return
+  if (!proxy.rights.differ(uid, want, given)) return
   // Who blocks a topic hears nothing of what others do there.
-  if (known.want === want && (known.given === given || (want & J) === 0)) return
+  if (proxy.rights.of(uid)?.want === want && (want & J) === 0) return
   const news = { onlyUser: uid, dacs: dacsOf(undefined, { want, given }) }
   proxy.receive(pres('attached', 'acs', news))
   proxy.receive(pres('watchers', 'acs', news))
+}
+
+/**
+ * What has waited while a session entered may be older than its answer, and no news tells of what its own `{sub}` has changed, or of its
+ * user's return. So behind news of the user's own rights come the present ones.
+ */
+export function tellRightsAgain(proxy: ProxyTopic, uid: UserId, waited: readonly Streamed[]): void {
+  const now = proxy.rights.of(uid)
+  const last = waited.findLast(
+    (it): it is PresEvent => it.kind === 'pres' && it.what === 'acs' && it.onlyUser === uid,
+  )
+  if (proxy.members === null || now === undefined || last === undefined) return
+  const dacs = dacsOf(undefined, now)
+  if (last.dacs?.want === dacs.want && last.dacs?.given === dacs.given) return
+  proxy.receive(pres('attached', 'acs', { onlyUser: uid, dacs }))
 }
 
 /**

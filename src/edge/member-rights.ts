@@ -10,6 +10,8 @@ interface Member {
   readonly want: number
   readonly given: number
   readonly reader: boolean
+  /** The user's sessions may have heard otherwise from an answer. */
+  readonly isDoubted?: true
 }
 
 /** A session, with what was last found out about its rights. */
@@ -34,6 +36,19 @@ export class MemberRights {
     if (member) this.#members.set(uid, { want, given, reader })
     else if (this.#members.delete(uid)) this.#hasLostOne = true
     return (wasKnown || this.#hasLostOne) && couldRead !== this.has(uid, R | J)
+  }
+
+  /** Until the stream next names the user, their rights are told after a gap even if they are as known here. */
+  doubt(uid: UserId): void {
+    const member = this.#members.get(uid)
+    if (member !== undefined) this.#members.set(uid, { ...member, isDoubted: true })
+  }
+
+  /** True if the user is known, and their sessions here may believe in other rights than these. */
+  differ(uid: UserId, want: number, given: number): boolean {
+    const member = this.#members.get(uid)
+    if (member === undefined) return false
+    return member.isDoubted === true || member.want !== want || member.given !== given
   }
 
   /** Keeps only those for whom `isHere` holds, if the others are many: open groups have any number of visitors. */

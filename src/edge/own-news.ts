@@ -1,4 +1,9 @@
+import { verbs } from '../chat/verbs.ts'
+import { meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
+import { changedMember, CrossedRights } from './crossed-rights.ts'
+import type { Proxies } from './proxies.ts'
+import type { Subscriber, TopicRequest } from './topics.ts'
 
 /** Topics in which one session has changes without an answer. Above: the oldest is forgotten, and its news are not told. */
 export const maxUnansweredTopics = 16
@@ -10,6 +15,7 @@ const maxOwnNews = 16
  * that the change has happened. It may come before that answer, or after it.
  */
 export class OwnNews {
+  readonly rights = new CrossedRights()
   /** For the latest change in each topic: the news that wait for its answer. Null: some change there got a 504. */
   readonly #waiting = new Map<TopicName, (() => void)[] | null>()
 
@@ -41,11 +47,31 @@ export class OwnNews {
   }
 }
 
-/** The session of these attachments asks for a change in the topic. Call the result when it has the answer. */
+/** A change that a session has asked for. */
+export interface AwaitedChange {
+  /** To be called before its answer is written. */
+  settle(isUnknown: boolean): void
+  /** To be called behind that. `mayBeDone`: some part of it is a 200, or nobody knows. */
+  end(mayBeDone: boolean): void
+}
+
+/** Undefined for requests that are sent again until they have an answer. */
 export function awaitOwnNews(
-  topic: TopicName,
-  places: readonly ({ ownNews: OwnNews | null } | undefined)[],
-): (isUnknown: boolean) => void {
-  const ends = places.map((place) => place && (place.ownNews ??= new OwnNews()).begin(topic))
-  return (isUnknown) => ends.forEach((end) => end?.(isUnknown))
+  proxies: Pick<Proxies, 'get'>,
+  { sid, uid }: Subscriber,
+  { topic, command }: TopicRequest,
+): AwaitedChange | undefined {
+  if (verbs[command.kind].repeat !== 'once') return undefined
+  const places = [...new Set([topic, meTopic(uid)])].map((it) => proxies.get(it)?.sessions.get(sid))
+  const all = places.flatMap((place) => (place ? (place.ownNews ??= new OwnNews()) : []))
+  const ends = all.map((own) => own.begin(topic))
+  const member = changedMember(command, uid)
+  if (member === uid) proxies.get(topic)?.rights.doubt(uid)
+  if (member !== undefined) proxies.get(topic)?.members?.doubt(member)
+  // A session that is attached hears of rights there, and not on `me`.
+  const end = member === undefined ? undefined : all[0]?.rights.begin(topic, member)
+  return {
+    settle: (isUnknown) => ends.forEach((it) => it(isUnknown)),
+    end: (mayBeDone) => end?.(mayBeDone),
+  }
 }

@@ -212,7 +212,10 @@ export class Proxies {
     attachment.isInChannel = isChannel
     if (!attachment.live) attachment.clear = clear ?? null
     attachment.resumes = request.cursor !== undefined
+    const isFirst = !proxy.sessions.hasLive
+    if (isFirst) proxy.members = null // what earlier sessions knew may have gone stale since
     proxy.enter(attachment, seq, ts, request.cursor)
+    if (isFirst && proxy.members?.beganUnsure === true) this.#reports.confirm(proxy)
     // The owner that let the session in has lost the topic, or has meanwhile had a report that lacks this session.
     const isLate = attachment.announcements !== proxy.announcements
     sometimes(isLate, 'topic: a session was let in while its owner was told who listens')

@@ -13,9 +13,9 @@ import { changesRights, isDeletion, maxBacklog, thinnedOut, withoutRightsOf } fr
 import type { Streamed } from './backlog.ts'
 import { evictAll, evictRenamed, evictUser, takesOut } from './evictions.ts'
 import { FanOut, newsOf } from './fan-out.ts'
-import { type KnownMembers, knownMembersOf } from './known-members.ts'
+import { type KnownMembers, knownMembersOf, mayBeLeftOver } from './known-members.ts'
 import { KnownWatchers } from './known-watchers.ts'
-import { tellLostNews, tellLostNumber, tellReturn } from './lost-news.ts'
+import { tellLostNews, tellLostNumber, tellReturn, tellRightsAgain } from './lost-news.ts'
 import { lostSignals, type Speaker } from './lost-signals.ts'
 import { MemberRights } from './member-rights.ts'
 import type { MemberModes, Watcher } from '../wire/topic-messages.ts'
@@ -66,11 +66,6 @@ export class ProxyTopic {
     this.partition = partition
     this.#deps = deps
     this.#fanOut = new FanOut(this, this.rights, deps)
-  }
-
-  /** A list has shown `uid` that nobody is online here. A new owner may not have known better yet. */
-  shownOffline(uid: UserId): void {
-    this.known.doubt(uid)
   }
 
   /** A list of members has shown whether this one is online. */
@@ -126,13 +121,16 @@ export class ProxyTopic {
     const cursor = (this.#cursor ??= seq)
     attachment.past = this.#backlog?.filter(takesOut) ?? []
     const held = attachment.enter(Math.min(resume, seq))
-    this.members ??= knownMembersOf(this.name, ts, held)
+    const waited = [...held, ...(this.#backlog ?? [])]
+    const isUnsure = waited.some((event) => mayBeLeftOver(event, attachment.subscriber.sid))
+    this.members ??= knownMembersOf(this.name, ts, this.#term, held, isUnsure)
     this.#fanOut.pauseOrGoOn([attachment])
     if (attachment.since < seq || deletesMissed(held, seq)) this.behind(attachment, null)
     for (const event of attachment.amongNotices(held)) {
       if (event.kind !== 'data' || event.seq === attachment.since + 1)
         this.#fanOut.toSession(attachment, event)
     }
+    tellRightsAgain(this, attachment.uid, waited)
     const low = attachment.isBehind ? cursor : Math.min(attachment.since, cursor)
     const high = Math.max(seq, cursor)
     if (low === high) return
@@ -150,15 +148,12 @@ export class ProxyTopic {
   leave(sid: SessionId): Attachment | undefined {
     const attachment = this.sessions.get(sid)
     this.sessions.delete(sid)
-    this.rights.trim(this.sessions.size + this.watchers.size, () => this.#users())
+    const users = () => new Set([...this.sessions.users(), ...this.watchers.keys()])
+    this.rights.trim(this.sessions.size + this.watchers.size, users)
     if (!this.#hasReaders()) this.#present.forget()
     if (!this.#hasReaders()) this.members = null
     if (this.isIdle) this.#deps.idle(this)
     return attachment
-  }
-
-  #users(): ReadonlySet<UserId> {
-    return new Set([...[...this.sessions.values()].map(({ uid }) => uid), ...this.watchers.keys()])
   }
 
   watch(watcher: Watcher): void {
@@ -234,8 +229,8 @@ export class ProxyTopic {
     if (!this.#follow(term)) return
     for (const event of events) this.receive(event)
     this.#fanOut.flush()
-    if (events.some(({ kind }) => kind === 'data') && !this.#isRead())
-      this.#deps.numbersOnly(this, true)
+    const hasMessages = events.some(({ kind }) => kind === 'data')
+    if (hasMessages && !this.#isRead()) this.#deps.numbersOnly(this, true)
   }
 
   /** The owner has left out messages, because nobody here might read them. */

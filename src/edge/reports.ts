@@ -113,6 +113,13 @@ export class Reports {
     )
   }
 
+  /** News may have been lost although the owner is the same. */
+  confirm(proxy: ProxyTopic): void {
+    proxy.isUnconfirmed = true
+    proxy.members?.gap()
+    this.#send(proxy, () => {})
+  }
+
   /** The first report to this owner. Rights may have changed unheard, so the proxy passes nothing on until the answer. */
   #sendDue(proxy: ProxyTopic): void {
     const lane = this.#lanes.get(proxy.partition)
@@ -120,6 +127,7 @@ export class Reports {
     if (kindOf(proxy.name) === 'me') proxy.announcements++
     if (lane === undefined || !hasListeners(proxy)) return
     proxy.isUnconfirmed = true
+    proxy.members?.gap()
     lane.open++
     this.#send(proxy, () => {
       lane.open--
@@ -138,7 +146,7 @@ export class Reports {
       make: (call) => {
         proxy.announcements++ // each attempt lacks those who are just entering
         const term = this.#deps.calls.termOf(proxy.partition)
-        const since = proxy.isUnconfirmed ? (proxy.members?.since ?? 0) : 0
+        const since = proxy.isUnconfirmed ? (proxy.members?.since(term) ?? 0) : 0
         const { name } = proxy
         return [topicKinds.interest, call, name, sessionsOf(proxy), watchersOf(proxy), term, since]
       },

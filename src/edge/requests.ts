@@ -1,15 +1,15 @@
 import type { EntityRequest } from '../chat/ask.ts'
 import { verbs } from '../chat/verbs.ts'
-import type { Claims, Command, GetQuery, UserCards, SessionId } from '../chat/command.ts'
+import type { Claims, Command, UserCards, SessionId } from '../chat/command.ts'
 import type { ReplyPart } from '../chat/outcome.ts'
 import type { CtrlPart } from '../chat/replies.ts'
 import { errors } from '../errors.ts'
 import type { ErrorCode } from '../errors.ts'
 import { partitionOf } from '../ids/routing-key.ts'
-import { kindOf, meTopic } from '../ids/topic-name.ts'
+import { kindOf } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
-import type { Clock, Logger, Timers } from '../ports.ts'
+import type { Clock, Logger } from '../ports.ts'
 import { addressee, madeAddressee, payerOf, principalOf, resumed } from './addressee.ts'
 import { Answering } from './answering.ts'
 import type { AnsweringDeps } from './answering.ts'
@@ -22,6 +22,7 @@ import { topicKinds } from '../wire/topic-messages.ts'
 import { claimAlias } from './claim-alias.ts'
 import type { IsDeleted } from './heard-deletions.ts'
 import type { KeptPages } from './kept-pages.ts'
+import { NewsHolds, queryIn, searchOf } from './news-holds.ts'
 import { awaitOwnNews } from './own-news.ts'
 import type { Proxies } from './proxies.ts'
 import { AwaitedPage, pageOf } from './reads.ts'
@@ -46,7 +47,7 @@ export class Requests {
   readonly #cards: Cards
   readonly #answering: Answering
   readonly #clock: Clock
-  readonly #timers: Timers
+  readonly #holds: NewsHolds
   readonly #logger: Logger
   readonly #debts: WorkDebts
   readonly #pages: KeptPages
@@ -60,7 +61,7 @@ export class Requests {
     const ask = deps.askIfReadable
     this.#answering = new Answering({ ...deps, ask, cards: new Cards(ask) })
     this.#clock = deps.clock
-    this.#timers = deps.timers
+    this.#holds = new NewsHolds(deps.proxies, deps.timers)
     this.#logger = deps.logger
     this.#debts = deps.debts
     this.#pages = deps.pages
@@ -91,21 +92,15 @@ export class Requests {
   ): void {
     let awaited: AwaitedPage | null = null
     const isDeleted = this.#deletedFromNow(from, request)
-    const settle = this.#awaitOwnNews(from, request)
+    const change = awaitOwnNews(this.#proxies, from, request)
+    this.#holds.asked(from, request)
     const partition = partitionOf(request.topic, this.#count)
     const caller: OwnerCaller = {
       make: (call, isDoubtful, term) => [
         topicKinds.request,
         call,
         request.topic,
-        [
-          from.uid,
-          from.level,
-          from.sid,
-          request.asChan,
-          place === true || awaited !== null,
-          principalOf(from),
-        ],
+        actorOf(from, request, place === true || awaited !== null),
         awaited?.command ?? marked(command, isDoubtful || isDoubted),
         limits.historyPageBytes,
         term,
@@ -118,7 +113,7 @@ export class Requests {
           return 'done'
         }
         if (m[0] !== topicKinds.answer) return 'more'
-        settle?.(false)
+        change?.settle(false)
         if (isSilent(command)) {
           this.#charge(from, command, m)
           done()
@@ -131,10 +126,12 @@ export class Requests {
           return 'done'
         }
         if (m[6] !== null && !('facts' in command)) {
+          change?.end(false)
           this.#withFacts(from, request, command, place, m[6], done, until, doubt)
           return 'done'
         }
         if (m[7] !== null && !isClaimed(command, m[7])) {
+          change?.end(false)
           this.#withClaims(from, request, command, place, m[7], done, until, doubt)
           return 'done'
         }
@@ -144,24 +141,21 @@ export class Requests {
           return 'done'
         }
         if (history !== undefined) awaited = new AwaitedPage(history, isDeleted, this.#pages)
+        // Apps believe what comes last, and ask only for deletions behind the highest number that they know.
+        if (change !== undefined || command.kind === 'sub') from.sendKept?.()
         this.#answered(from, request, place, m, awaited, done, until)
+        change?.end(m[3].some((part) => part.kind === 'ctrl' && part.code === 200))
         return history === undefined ? 'done' : 'more'
       },
       failed: (why) => {
         if (awaited !== null) return awaited.take(undefined)
-        settle?.(!errors[why].definite)
+        change?.settle(!errors[why].definite)
+        change?.end(!errors[why].definite)
         this.#unanswered(from, request, place, truly(why, command, isDoubted), done)
       },
     }
     const repeat = 'key' in command ? 'again' : verbs[command.kind].repeat
     this.#calls.begin(partition, caller, until - this.#clock.monotonic(), repeat, payerOf(from))
-  }
-
-  /** Undefined for requests that are sent again until they have an answer. */
-  #awaitOwnNews({ sid, uid }: Subscriber, { topic, command }: TopicRequest) {
-    if (verbs[command.kind].repeat !== 'once') return undefined
-    const places = [topic, meTopic(uid)].map((name) => this.#proxies.get(name)?.sessions.get(sid))
-    return awaitOwnNews(topic, [...new Set(places)])
   }
 
   /** Undefined if the request brings no messages. */
@@ -179,6 +173,7 @@ export class Requests {
   ): void {
     this.#notEntered(from, request, place)
     this.fail(from, request, why)
+    this.#holds.end(request)
     done()
   }
 
@@ -282,7 +277,7 @@ export class Requests {
       attach?.[3] === true,
     )
     const rest = this.#answering.writeNow(from, to, ts, parts)
-    const tellNews = this.#holdNews(from, request, rest)
+    this.#holds.answered(from, request, rest)
     if (attach === null) this.#notEntered(from, request, place)
     else if (typeof place === 'object') this.#proxies.entered(from, request, place, attach, ts)
     if (detach) this.#proxies.expelled(from.sid, request.topic)
@@ -295,7 +290,7 @@ export class Requests {
     if (isEarly) done()
     const { topic, asChan } = request
     const reader = { topic, partition: partitionOf(topic, this.#count), asChan, subscriber: from }
-    const [search, react] = [searchOf(request.command), queryOf(request.command)?.react]
+    const [search, react] = [searchOf(request.command), queryIn(request.command)?.react]
     this.#answering
       .writeRest(
         { reader, to, ts, until, isAnswered, search, react, isDeleted: awaited?.isDeleted },
@@ -308,21 +303,9 @@ export class Requests {
       })
       .finally(() => {
         void awaited?.handOver()
-        tellNews?.()
+        this.#holds.end(request)
         written?.()
       })
-  }
-
-  /** Undefined if no part could undo news. Messages cannot, whether history or a search brings them. */
-  #holdNews(
-    { sid }: Subscriber,
-    { topic, command }: TopicRequest,
-    parts: readonly ReplyPart[],
-  ): (() => void) | undefined {
-    const isSearch = searchOf(command) !== undefined
-    if (!parts.some(({ kind }) => kind === 'meta' || (kind === 'list' && !isSearch)))
-      return undefined
-    return this.#proxies.get(topic)?.sessions.get(sid)?.holdNews(this.#timers)
   }
 
   #notEntered(from: Subscriber, { topic }: TopicRequest, place: Attachment | boolean): void {
@@ -338,6 +321,10 @@ export class Requests {
     from.deliver(replyMessage(addressee(from, request), reply, this.#clock.now()))
     done()
   }
+}
+
+function actorOf(from: Subscriber, { asChan }: TopicRequest, isAttached: boolean) {
+  return [from.uid, from.level, from.sid, asChan, isAttached, principalOf(from)] as const
 }
 
 function marked(command: Command, isDoubtful: boolean): Command {
@@ -359,16 +346,6 @@ function isUnknown({ kind }: Command, [, , , parts]: AnswerMessage): boolean {
 function isNoMember(command: Command, [, , , [first]]: AnswerMessage): boolean {
   const attachOnly = command.kind === 'sub' && command.attachOnly === true
   return attachOnly && first?.kind === 'ctrl' && first.error === 'no-answer'
-}
-
-function queryOf(command: Command): GetQuery | undefined {
-  if (command.kind === 'sub') return command.get
-  return command.kind === 'get' ? command.query : undefined
-}
-
-function searchOf(command: Command): GetQuery['data'] {
-  const data = command.kind === 'get' ? command.query.data : undefined
-  return data?.search === undefined && data?.time === undefined ? undefined : data
 }
 
 /** An owner of version 0.1.0 does not know what a search in `me` is, and denies it. */

@@ -59,7 +59,7 @@ class Row {
 }
 
 /** As protocol.md 4.6 says. */
-function changed(mode: string, change = '+'): string {
+export function changed(mode: string, change = '+'): string {
   const rights = new Set(/^[+-]/.test(change) ? mode : '')
   let adds = true
   for (const sign of change) {

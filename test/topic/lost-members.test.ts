@@ -3,6 +3,7 @@ import { maxSmallGroup } from '../../src/chat/large-group.ts'
 import { grpTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
+import { limits } from '../../src/limits.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { unheard, ways } from './unheard.ts'
 import { account, Client } from './world.ts'
@@ -16,7 +17,7 @@ async function scene(kind: 'group' | 'chat' = 'group') {
   const topic: TopicName = kind === 'group' ? group : p2pName(ann.uid, ben.uid)
   if (kind === 'chat') for (const client of [ann, ben]) await client.sub(topic)
   for (const text of ['one', 'two']) ann.publish(topic, text)
-  await world.settle()
+  await world.settle(limits.maxClockAheadMs) // a new owner names what may be later by another clock
   const open = async (sid: string, uid = ann.uid): Promise<Client> => {
     const app = new Client(world, 3, uid, sid)
     await app.sub(topic)

@@ -118,7 +118,8 @@ test.for(['enters', 'watches'] as const)(
     await world.settle()
     links.release(1, 3)
     await world.settle()
-    expect(guest.pres('acs')).toMatchObject([{ dacs: { given: 'JRPA' } }])
+    const own = guest.pres('acs').filter(({ src }) => src === undefined)
+    expect(own).toMatchObject([{ dacs: { given: 'JRPA' } }])
   },
 )
 

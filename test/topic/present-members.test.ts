@@ -22,7 +22,7 @@ async function scene() {
     ben.got.flatMap(({ meta, pres }) => {
       const row = meta?.sub?.find(({ user }: { user: string }) => user === ann.uid)
       if (row !== undefined) return [row.online === true]
-      return pres?.src === ann.uid ? [pres.what === 'on'] : []
+      return pres?.src === ann.uid && pres.what !== 'acs' ? [pres.what === 'on'] : []
     })
   return { world, ann, ben, isOnline }
 }
