@@ -43,8 +43,8 @@ export class Keeper extends App {
     this.request(topic, { kind: 'get', query: { what: ['del', 'aux', 'react'], ...since } })
   }
 
-  override request(topic: TopicName, command: Command): void {
-    super.request(topic, command, this.asChan)
+  override request(topic: TopicName, command: Command): boolean {
+    return super.request(topic, command, this.asChan)
   }
 
   sendKept(): void {

@@ -218,13 +218,15 @@ export class App extends Client {
     this.request(topic, { kind: 'leave', unsub: false })
   }
 
-  request(topic: TopicName, command: Command, asChan = false): void {
-    if (this.#isBusy || this.hasEnded) return
+  /** False: it was not sent. */
+  request(topic: TopicName, command: Command, asChan = false): boolean {
+    if (this.#isBusy || this.hasEnded) return false
     this.#isBusy = true
     const id = `${this.#next++}`
     this.#asked.set(id, command)
     const said = clientTopicName(topic, this.uid, asChan)
     const request = { id, said, topic, asChan, command }
     this.#world.node(this.#node).hub.request(this, request, () => (this.#isBusy = false))
+    return true
   }
 }

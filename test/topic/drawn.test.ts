@@ -8,6 +8,7 @@ import { invitations } from './drawn-invitations.ts'
 import { keys } from './drawn-keys.ts'
 import { playDrawn } from './drawn-links.ts'
 import { later } from './drawn-later.ts'
+import { library } from './drawn-library.ts'
 import { lists, listsWithFates } from './drawn-lists.ts'
 import { logins } from './drawn-logins.ts'
 import { members } from './drawn-members.ts'
@@ -18,6 +19,7 @@ import { presence } from './drawn-presence.ts'
 import { programs } from './drawn-programs.ts'
 import { protocols } from './drawn-protocols.ts'
 import { providers } from './drawn-providers.ts'
+import { rosters } from './drawn-rosters.ts'
 import { verdicts } from './drawn-verdicts.ts'
 
 /** `CHAOS_SEEDS=a-b` plays other seeds. With even ones the clocks of the nodes differ. With 2 and 3 of each four, nodes die. */
@@ -33,6 +35,7 @@ test.for(
     invitations,
     keys,
     later,
+    library,
     lists,
     listsWithFates,
     logins,
@@ -44,6 +47,7 @@ test.for(
     programs,
     protocols,
     providers,
+    rosters,
     verdicts,
   }),
 )('in any order of links all ends well: %s', { timeout: 600_000 }, async ([, story]) => {
@@ -63,4 +67,8 @@ test.for([
 
 test('a sign-up is answered in time although the account that has its name does not answer', async () => {
   expect(await playDrawn(invitations, 344, { isSkewed: true })).toEqual([])
+})
+
+test('an app shows the rights of a member although a change overtakes the word on a lost one', async () => {
+  expect(await playDrawn(rosters, 848, { isSkewed: true })).toEqual([])
 })

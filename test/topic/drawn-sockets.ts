@@ -1,0 +1,97 @@
+import type { AnySocket } from '../../src/client/client-deps.ts'
+import { VirtualEdge } from '../session/virtual-edge.ts'
+import type { VirtualClient } from '../session/virtual-edge.ts'
+import { perNode } from './drawn-links.ts'
+import type { World } from './world.ts'
+
+/** So few that a client which reads nothing soon gets its messages by pull. */
+const bounds = { frames: 24, bytes: 4 * 1024 * 1024 }
+
+/** The line of one device to all nodes. */
+export class Line {
+  readonly name: string
+  readonly addresses: readonly string[]
+  readonly world: World
+  readonly edges: readonly VirtualEdge[]
+  socket: Socket | null = null
+  count = 0
+
+  constructor(world: World, edges: readonly VirtualEdge[], name: string) {
+    this.name = name
+    this.addresses = world.nodes.map(({ index }) => `n${index}.test`)
+    this.world = world
+    this.edges = edges
+  }
+
+  readonly open = (url: string): AnySocket =>
+    (this.socket = new Socket(this, Number(new URL(url).hostname.split('.')[0]!.slice(1))))
+}
+
+export const edgesOf = (world: World): readonly VirtualEdge[] =>
+  perNode(world, (node) => new VirtualEdge(world, node, bounds))
+
+/** Leads to a real session. What it has not delivered when it breaks is lost. */
+class Socket implements AnySocket {
+  onopen = (): void => {}
+  onmessage = (_event: { data: unknown }): void => {}
+  onerror = (): void => {}
+  onclose = (_event: { code: number; reason: string }): void => {}
+  readonly #world: World
+  readonly #peer: VirtualClient
+  readonly #waiting: string[] = []
+  #isHeld = false
+  #isOver = false
+
+  constructor(line: Line, node: number) {
+    const { time } = (this.#world = line.world)
+    const peer = (this.#peer = line.edges[node - 1]!.open(`${line.name}-${line.count++}@${node}`))
+    const write = peer.pipe.write.bind(peer.pipe)
+    peer.pipe.room = 1
+    peer.pipe.write = (bytes) => {
+      time.soon(() => this.#arrive())
+      return write(bytes)
+    }
+    this.#world.node(node).sockets.add(() => this.cut())
+    time.soon(() => this.#isOver || this.onopen())
+  }
+
+  send(text: string): void {
+    if (text === '1') return this.#world.time.soon(() => this.#arrive('0')) // the probe never gets to a session
+    this.#world.time.soon(() => this.#isOver || this.#peer.sayText(text))
+  }
+
+  close(): void {
+    if (!this.#isOver) this.#peer.cut()
+    this.#isOver = true
+  }
+
+  cut(): void {
+    this.close()
+    this.onclose({ code: 1006, reason: '' })
+  }
+
+  /** Nothing arrives at the client. `isFull`: the node notices that. */
+  hold(isFull: boolean): void {
+    this.#isHeld = true
+    this.#peer.pipe.isStalled ||= isFull
+  }
+
+  /** So many of the frames that wait arrive. */
+  pass(count: number): void {
+    for (const data of this.#waiting.splice(0, count)) if (!this.#isOver) this.onmessage({ data })
+  }
+
+  release(): void {
+    this.#isHeld = false
+    this.#peer.pipe.letGo()
+    this.#arrive()
+  }
+
+  #arrive(...more: string[]): void {
+    this.#waiting.push(...this.#peer.got.map((it) => JSON.stringify(it)), ...more)
+    this.#peer.pipe.received.length = 0
+    if (this.#isHeld) return
+    this.pass(Infinity)
+    if (this.#peer.closed !== null) this.cut()
+  }
+}
