@@ -233,12 +233,13 @@ export class Answering {
     // One question for its place in the list, and one for its row.
     debts.charge(payer, part.topics.length * 2 * work.question)
     const frames = new ListFrames(to, ts)
-    // A new owner may not have known better yet than that nobody is online.
-    const offline = (topic: TopicName) => this.#deps.proxies.get(topic)?.known.doubt(uid)
+    // A new owner may not have known yet who is online, and news of it may have been lost.
+    const shown = (topic: TopicName, isOnline: boolean) =>
+      this.#deps.proxies.get(topic)?.known.shown(uid, isOnline)
     const list = (until: number) =>
       meList(
         neededList(reader.subscriber, part),
-        { uid, payer, cards, ask, offline, rows, distance },
+        { uid, payer, cards, ask, shown, rows, distance },
         until,
       )
     const steps = this.#lists.inTurn(answer, part.topics.length, list)

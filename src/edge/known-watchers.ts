@@ -52,9 +52,9 @@ export class KnownWatchers {
     return true
   }
 
-  /** The user may believe `off` by now, whatever they were told. */
-  doubt(uid: UserId): void {
-    if (this.#latest?.get(uid) === 'on') this.#latest.delete(uid)
+  /** A list has shown the user whether somebody is online. If they were last told otherwise, their apps may believe either. */
+  shown(uid: UserId, isOnline: boolean): void {
+    if (this.#latest?.get(uid) === (isOnline ? 'off' : 'on')) this.#latest.delete(uid)
   }
 
   forget(uid: UserId): void {

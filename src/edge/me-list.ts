@@ -24,8 +24,8 @@ type Item = ListPart['topics'][number]
 type Sight = { readonly ims: number | undefined; readonly hidden: boolean }
 
 export interface MeListDeps {
-  /** Hears of each topic whose row says that nobody is online. */
-  readonly offline?: (topic: TopicName) => void
+  /** Hears what the row of each topic says about who is online. */
+  readonly shown?: (topic: TopicName, isOnline: boolean) => void
   readonly uid: UserId
   /** As in {@link AskEntity}. */
   readonly payer: string
@@ -117,7 +117,7 @@ async function changeOf(
 async function rowsOf(
   item: Item,
   { ims, hidden }: Sight,
-  { uid, payer, ask, cards, offline }: MeListDeps,
+  { uid, payer, ask, cards, shown }: MeListDeps,
   until: number | undefined,
 ): Promise<Json[] | undefined> {
   const { topic } = item
@@ -130,7 +130,7 @@ async function rowsOf(
   const found = rowOfMember(answer)
   // If the user has just left, the list will soon say so, too.
   if (found === null) return rowsOfLeft(item, ims, uid)
-  if (!found.online) offline?.(topic)
+  shown?.(topic, found.online)
   const me = hidden ? { ...found, online: false } : found
   const updated = Math.max(me.updated, card?.updated ?? 0)
   if (ims !== undefined && Math.max(updated, me.touched) <= ims) {

@@ -81,6 +81,24 @@ test('whom a list showed as offline for lack of a report is announced when it ha
   expect([onOff(ben, anna), onOff(ben, anna, group)]).toEqual([['on'], ['on']])
 })
 
+test('whom only a list showed as online is announced when they go', async () => {
+  const { world, anna, ben } = await scene()
+  await anna.ask(meTopic(anna.uid), leave)
+  await world.settle(8_000)
+  const post = world.post.bind(world)
+  world.post = (from, to, m) => (to === 3 && m[0] === topicKinds.events) || post(from, to, m)
+  await anna.me()
+  await world.settle(2_000)
+  world.post = post
+  expect(onOff(ben, anna).at(-1)).toBe('off')
+  const { sub } = await ben.ask(meTopic(ben.uid), list)
+  expect(sub.find((row: any) => row.topic === anna.uid).online).toBe(true)
+  ben.got.length = 0
+  anna.gone()
+  await world.settle(8_000)
+  expect(onOff(ben, anna)).toEqual(['off'])
+})
+
 test('whoever goes meanwhile was last seen then', async () => {
   const { world, anna, ben, crowd, change } = await scene()
   await crowd()
