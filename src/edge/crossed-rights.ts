@@ -12,9 +12,11 @@ const maxRepeated = 16
 interface Changes {
   /** So many have no answer yet. */
   unanswered: number
-  /** The news of so many may still come. */
+  /** The news of so many may still come. Some never do: they are lost, or the change has none. */
   due: number
-  /** What the session was told about the member since the first. Each tells it again. */
+  /** The session was told of somebody else's change since the first. */
+  isCrossed: boolean
+  /** What it was told about the member while answers were open. Each tells it again. */
   readonly heard: (() => void)[]
 }
 
@@ -30,7 +32,7 @@ export class CrossedRights {
   /** The session asks for a change. Call the result behind the answer. `mayBeDone`: that is no refusal. */
   begin(topic: TopicName, member: UserId): (mayBeDone: boolean) => void {
     const key = `${topic} ${member}`
-    const changes = this.#changes.get(key) ?? { unanswered: 0, due: 0, heard: [] }
+    const changes = this.#changes.get(key) ?? { unanswered: 0, due: 0, isCrossed: false, heard: [] }
     changes.unanswered++
     changes.due++
     this.#changes.set(key, changes)
@@ -43,7 +45,8 @@ export class CrossedRights {
       )
       if (mayBeDone) for (const tell of changes.heard) tell()
       else changes.due--
-      changes.unanswered--
+      // Later answers are newer than all of it. And what has followed may be told in another place: in the topic, or on `me`.
+      if (--changes.unanswered === 0) changes.heard.length = 0
       this.#forgetIfOver(key)
     }
   }
@@ -53,8 +56,9 @@ export class CrossedRights {
     const key = `${topic} ${member}`
     const changes = this.#changes.get(key)
     if (changes === undefined) return false
-    const isCrossed = !isOwn || changes.heard.length > 0
-    if (isCrossed && changes.heard.push(tell) > maxRepeated) changes.heard.shift()
+    const isCrossed = (changes.isCrossed ||= !isOwn)
+    if (isCrossed && changes.unanswered > 0) changes.heard.push(tell)
+    if (changes.heard.length > maxRepeated) changes.heard.shift()
     if (isOwn) changes.due--
     this.#forgetIfOver(key)
     return isCrossed

@@ -20,7 +20,8 @@ class App extends Client {
   /** As `want/given`. */
   shows(uid: string): string {
     const changes = this.got.flatMap(({ pres, ctrl, meta }) => {
-      if (pres?.what === 'acs') return (pres.src ?? this.uid) === uid ? pres.dacs : []
+      const whose = pres?.topic === 'me' ? pres.tgt : pres?.src
+      if (pres?.what === 'acs') return (whose ?? this.uid) === uid ? pres.dacs : []
       if (ctrl?.params?.acs) return (ctrl.params.user ?? this.uid) === uid ? ctrl.params.acs : []
       return meta?.sub?.find(({ user }: any) => user === uid)?.acs ?? []
     })
@@ -116,6 +117,19 @@ test('the news of a change without an answer come behind those of a later one', 
   await send(ann, give('JRWP'))
   await world.settle(4_000)
   expect(app.shows(ben.uid)).toBe('JRWPS/JRWP')
+})
+
+test('news from before a change are not repeated behind its answer, although an earlier one brought none', async () => {
+  const { world, ann, ben, give, send } = await scene()
+  const app = new App(world, 3, ben.uid, 'on-me')
+  await app.me()
+  await send(app, { kind: 'set', desc: { private: { arch: true } }, sub: { mode: 'JRWPS' } })
+  await send(ann, give('JRP'))
+  await send(app, enter)
+  await send(ann, give('JRWPS'))
+  await send(app, { kind: 'leave', unsub: false })
+  await send(app, want('JRWS'))
+  expect(app.shows(ben.uid)).toBe('JRWS/JRWPS')
 })
 
 test('a list waits at the owner behind the answer to a removal, and later news do not', async () => {
