@@ -215,11 +215,11 @@ export class Proxies {
     const isFirst = !proxy.sessions.hasLive
     if (isFirst) proxy.members = null // what earlier sessions knew may have gone stale since
     proxy.enter(attachment, seq, ts, request.cursor)
-    if (isFirst && proxy.members?.beganUnsure === true) this.#reports.confirm(proxy)
     // The owner that let the session in has lost the topic, or has meanwhile had a report that lacks this session.
     const isLate = attachment.announcements !== proxy.announcements
     sometimes(isLate, 'topic: a session was let in while its owner was told who listens')
     if (isLate || term < this.#calls.termOf(proxy.partition)) this.#reports.repeat(proxy)
+    if (isFirst && proxy.members?.beganUnsure === true) this.#reports.confirm(proxy, from)
   }
 
   /**

@@ -1,12 +1,16 @@
 import { sometimes } from '../assert.ts'
+import { maxSmallGroup } from '../chat/large-group.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { Gauge, Metrics } from '../ports.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { Interest, Interested, Post } from '../wire/topic-messages.ts'
+import { payerOf } from './addressee.ts'
 import type { Calls } from './calls.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
+import type { Subscriber } from './topics.ts'
+import { work, type WorkDebts } from './work-debts.ts'
 
 /** Reports to the owner of one partition that are under way. Above: the others wait, unless something happens in their topic. */
 export const maxReports = 16
@@ -20,6 +24,7 @@ export interface ReportsDeps {
   readonly calls: Calls
   readonly post: Post
   readonly metrics: Metrics
+  readonly debts: Pick<WorkDebts, 'charge'>
   /** The owner has answered the report of a proxy that is still there. */
   answered(proxy: ProxyTopic, answer: Interested): void
   /** Runs a task after a pause that fits the reason why a call has failed. */
@@ -113,8 +118,13 @@ export class Reports {
     )
   }
 
-  /** News may have been lost although the owner is the same. */
-  confirm(proxy: ProxyTopic): void {
+  /**
+   * News may have been lost for this session although the owner is the same. The owner reads a row for each user in the report, and
+   * anybody can enter again and again, so the user pays. Of a large topic the owner would name no members.
+   */
+  confirm(proxy: ProxyTopic, entered: Subscriber): void {
+    if (proxy.watchers.size > maxSmallGroup) return
+    this.#deps.debts.charge(payerOf(entered), (proxy.watchers.size + 1) * work.question)
     proxy.isUnconfirmed = true
     proxy.members?.gap()
     this.#send(proxy, () => {})

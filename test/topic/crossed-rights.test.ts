@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
 import { J, R } from '../../src/chat/access-mode.ts'
 import type { Command } from '../../src/chat/command.ts'
+import { maxSmallGroup } from '../../src/chat/large-group.ts'
 import { KnownMembers } from '../../src/edge/known-members.ts'
+import { work } from '../../src/edge/work-debts.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
@@ -192,4 +194,35 @@ test('the news of a block wait for the session that lifts it', async () => {
   late.release(3, 1)
   await world.settle()
   expect(next.shows(ben.uid)).toBe('JRWPS/JRWPS')
+})
+
+/** The first session of node 3 enters while its user mutes the group elsewhere. All members are on `me` there. */
+async function enterAmong(members: number) {
+  const { world, clients } = await Scene.make({ nodes: 3, owner: 1, place: () => 2 }, members)
+  for (const { uid, sid } of clients) void new Client(world, 3, uid, `${sid}-me`).me()
+  await world.settle(2_000)
+  const [ben, late, { debts }] = [clients[1]!, new LateLinks(world), world.node(3).hub]
+  const post = world.post.bind(world)
+  let reported = 0
+  world.post = (from, to, it) => {
+    if (it[0] === topicKinds.interest) reported += it[4].length
+    return post(from, to, it)
+  }
+  const before = debts.chargedMs
+  late.hold(3, 1)
+  new Client(world, 3, ben.uid, 'next').send(group, { kind: 'sub' })
+  await ben.ask(group, want('JRWS'))
+  late.release(3, 1)
+  await world.settle()
+  return { reported, chargedMs: debts.chargedMs - before }
+}
+
+test('a session that enters causes no report in a large group, whose owner would name no members', async () => {
+  expect((await enterAmong(maxSmallGroup + 1)).reported).toBe(0)
+})
+
+test('in a small group its user pays for that report', async () => {
+  const { reported, chargedMs } = await enterAmong(maxSmallGroup)
+  expect(reported).toBe(maxSmallGroup)
+  expect(chargedMs).toBeGreaterThanOrEqual(reported * work.question)
 })
