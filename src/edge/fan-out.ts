@@ -8,6 +8,7 @@ import type { Entries } from '../small-map.ts'
 import type { Watcher } from '../wire/topic-messages.ts'
 import type { AttachedSessions } from './attached-sessions.ts'
 import type { Attachment } from './attachment.ts'
+import type { KnownMembers } from './known-members.ts'
 import type { KnownWatchers } from './known-watchers.ts'
 import { newsOfRow } from './lost-changes.ts'
 import type { LostChanges } from './lost-changes.ts'
@@ -26,6 +27,7 @@ export interface FanOutTopic {
   readonly sessions: AttachedSessions
   readonly watchers: Entries<UserId, Watcher>
   readonly known: KnownWatchers
+  readonly members: KnownMembers | null
   readonly speakers: Map<UserId, Speaker> | null
   /** Messages are fetched at the session's own pace. `missed`: the first for which it was too slow; null after a pause or a hole. */
   behind(attachment: Attachment, missed: DataEvent | null): void
@@ -310,7 +312,10 @@ export class FanOut {
   #tellInfo(attachment: Attachment, event: InfoEvent, onMe: boolean): void {
     const { subscriber } = attachment
     const frame = (): ServerMessage => infoMessage(this.#name, event, attachment, onMe)
+    // Messages overtake a mark that waits for a list, and apps take each as read by its author.
+    const waits = event.what === 'read' && !onMe && attachment.awaitsAnswer
     const tell = (): void => {
+      if (waits && this.#topic.members?.hasReadBeyond(event.from, event.seq) === true) return
       if (subscriber.isSlow) subscriber.keep(infoKey(this.#place(onMe), event), frame)
       else subscriber.deliver(frame())
     }

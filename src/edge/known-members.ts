@@ -81,6 +81,11 @@ export class KnownMembers {
     if (author !== '') raise(this.#of(author), 'read', seq)
   }
 
+  /** True if a later mark or message of this member was passed on. */
+  hasReadBeyond(uid: UserId | '', seq: number): boolean {
+    return uid !== '' && (this.#members.get(uid)?.read ?? 0) > seq
+  }
+
   /** Returns what sessions must be told now. Rights go in full, and only to those who see them in the list of members. */
   compare(members: readonly ChangedMember[]): readonly (InfoEvent | PresEvent)[] {
     const news: (InfoEvent | PresEvent)[] = []

@@ -151,6 +151,21 @@ test('a list waits at the owner behind the answer to a removal, and later news d
   expect(app.shows(ann.uid)).toBe('JRWASDO/JRWPASDO')
 })
 
+test('a mark that has waited for a list does not come behind a later message of its member', async () => {
+  const { world, late, ann, ben, app, send } = await scene()
+  ann.publish(group, 'first')
+  await world.settle()
+  late.hold(3, 1)
+  await send(app, { kind: 'get', query: { what: ['sub'] } })
+  await send(ben, { kind: 'note', what: 'read', seq: 1 })
+  ben.publish(group, 'second')
+  await world.settle()
+  late.release(3, 1)
+  await world.settle()
+  const marks = app.got.flatMap(({ info, data }) => info ?? data ?? [])
+  expect(marks.findLast(({ from }) => from === ben.uid).seq).toBe(2)
+})
+
 test('a change is missed under a new owner whose clock is behind', async () => {
   const { world, log, late, ann, ben, app, give, send } = await scene([2_000, 0, 0])
   late.cut(2, 3)
