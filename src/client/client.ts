@@ -225,7 +225,7 @@ export class FlotillaClient {
     this.#collectors.add(collector)
     const { outcome } = await this.request('get', { topic, what: 'data', data: query }, options)
     this.#collectors.delete(collector)
-    return { outcome, messages: collector.messages() }
+    return { outcome, messages: collector.messages(outcome) }
   }
 
   /**
@@ -327,8 +327,7 @@ export class FlotillaClient {
     const answer = await new Promise<RequestAnswer>((resolve) =>
       this.#session.request(verb, body, options, resolve),
     )
-    // A new password ends the token and the password that are kept.
-    if (verb === 'acc' || verb === 'login') this.#session.keepLogin(answer.outcome, null)
+    if (verb === 'acc' || verb === 'login') this.#takeLogin(answer.outcome)
     const { topic = '' } = body as { topic?: string }
     const [reader] = this.#feeds.of(topic)
     if (answer.outcome.text !== 'must attach first' || !reader) return answer
@@ -361,6 +360,12 @@ export class FlotillaClient {
     const { outcome } = await this.request(verb, { ...secretFields(secret), ...more })
     this.#session.keepLogin(outcome, secret)
     return outcome
+  }
+
+  #takeLogin(outcome: CallOutcome): void {
+    this.#session.keepLogin(outcome, null) // a new password ends the token and the password that are kept
+    // The session may be logged in without this client knowing it, and would refuse every further login.
+    if (outcome.text === 'timeout' && this.user === null) this.#session.reconnect('login in doubt')
   }
 
   #receive(object: ServerObject): void {

@@ -63,7 +63,13 @@ export class Feeds {
 
   /** As after a reconnect, for readers who have missed something. */
   attachAgain(topic: string): void {
-    for (const subscription of this.of(topic)) this.#detachedByServer(subscription)
+    for (const subscription of this.of(topic)) {
+      subscription.detached()
+      this.#later(subscription, () => {
+        subscription.detached() // an attach that was under way may have ended meanwhile, and is too old to decide
+        this.#reattach(subscription)
+      })
+    }
   }
 
   lost(): void {
