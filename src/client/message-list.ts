@@ -165,6 +165,8 @@ export class MessageList {
         versions.addOlder(messages)
         const lastSeq = this.#shown.lastSeq ?? messages.at(-1)!.seq
         this.#change({ messages: versions.shown, lastSeq })
+        // An empty list has not asked, and the page may be older than the time in which it heard nothing.
+        if (asked !== this.#deletedTurn) void this.#readDeleted(turn)
       } else if (++emptyPages > (outcome.code === 208 ? maxEmptyPages : 0)) versions.endOlder()
     }
   }

@@ -72,6 +72,43 @@ test.for([
   },
 )
 
+test('old messages of another reader do not take the place of what is missing in a page', async () => {
+  for (let seq = 1; seq <= 130; seq++) cluster.publish('slf', 'usrBen', seq)
+  const { messages } = cluster.topic('slf')
+  node.fault = (verb, { id, what }) => {
+    if (verb !== 'get' || what !== 'data') return undefined
+    node.fault = () => undefined
+    for (const message of messages.slice(0, 5)) session.data('slf', message)
+    erase(130)
+    for (const message of messages.slice(30).toReversed()) session.data('slf', message)
+    session.ctrl(id, 208, 'delivered', { topic: 'slf', params: { what: 'data', count: 100 } })
+    return 'silent'
+  }
+  const list = new MessageList(client, 'slf')
+  list.subscribe(() => {})
+  await expect.poll(() => seqsOf(list)[0]).toBe(1)
+  expect(seqsOf(list)).toHaveLength(129)
+})
+
+test('a list forgets what was deleted unheard while its first page was under way', async () => {
+  for (const text of ['one', 'two']) cluster.publish('slf', 'usrBen', text)
+  node.fault = (verb, { id, what }) => {
+    if (verb !== 'get') return undefined
+    if (what === 'del') {
+      session.send({ meta: { id, topic: 'slf', del: { clear: 1, delseq: [{ low: 2 }] } } })
+      return 'silent'
+    }
+    if (what !== 'data' || cluster.topic('slf').messages.length < 2) return undefined
+    for (const message of cluster.topic('slf').messages.toReversed()) session.data('slf', message)
+    cluster.delete('slf', 2) // while the user lacks R
+    session.send({ pres: { topic: 'slf', what: 'acs', dacs: { given: '+R' } } })
+    return 208
+  }
+  const list = new MessageList(client, 'slf')
+  list.subscribe(() => {})
+  await expect.poll(() => seqsOf(list)).toEqual([1])
+})
+
 test('a list that was refused older messages gets them when it may read again', async () => {
   cluster.publish('slf', 'usrBen', 'old')
   atNextPage(() => 403)
