@@ -129,7 +129,7 @@ class Library implements Story {
   moves(): Move[] {
     if (this.#dice.chance(45)) return this.#movesOfAnn()
     const program = this.#dice.pick(this.programs)
-    const moves = this.#dice.chance(35) ? this.#troubles(program) : this.#movesOf(program)
+    const moves = this.#dice.chance(35) ? program.line.troubles(this.#dice) : this.#movesOf(program)
     return moves.map(([what, play]) => [`${program.line.name} ${what}`, () => void play()])
   }
 
@@ -183,16 +183,6 @@ class Library implements Story {
       [`deletes ${low}`, hide],
       [`wants ${mode}`, () => client.set(name, { sub: { mode } })],
       ['quits', () => client.leave(name, true)],
-    ]
-  }
-
-  #troubles({ line }: Program): Move[] {
-    const [isFull, count] = [this.#dice.chance(50), 1 + this.#dice.below(4)]
-    return [
-      [`is held ${isFull}`, () => line.socket?.hold(isFull)],
-      [`gets ${count}`, () => line.socket?.pass(count)],
-      ['is released', () => line.socket?.release()],
-      ['is cut', () => line.socket?.cut()],
     ]
   }
 
@@ -292,18 +282,9 @@ export const library: Tell = async ({ world, uids, clients }, dice) => {
   if (kindOf(topic) === 'p2p') await clients[0]!.sub(topic)
   for (const client of clients) client.gone()
   const story = new Library(world, dice, topic, uids)
-  const expires = world.time.now() + 1e9
-  const login = {
-    uid: uids[1]!,
-    expires,
-    level: 'auth',
-    serial: 1,
-    features: 1,
-    login: '',
-  } as const
   for (const { client, line } of story.programs) {
     void client.connect()
-    void client.loginToken(line.edges[0]!.deps.tokens.issue(login))
+    void client.loginToken(line.token(uids[1]!))
     if (dice.chance(30)) void client.subscribe('me')
   }
   await pass(world, 300)

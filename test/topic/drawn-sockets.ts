@@ -1,11 +1,17 @@
 import type { AnySocket } from '../../src/client/client-deps.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
 import { VirtualEdge } from '../session/virtual-edge.ts'
 import type { VirtualClient } from '../session/virtual-edge.ts'
+import type { Dice } from './chaos-time.ts'
 import { perNode } from './drawn-links.ts'
+import type { Move } from './drawn-links.ts'
 import type { World } from './world.ts'
 
 /** So few that a client which reads nothing soon gets its messages by pull. */
 const bounds = { frames: 24, bytes: 4 * 1024 * 1024 }
+
+/** More than the library takes to hand an answer to its caller. */
+const promiseSteps = 8
 
 /** The line of one device to all nodes. */
 export class Line {
@@ -25,6 +31,23 @@ export class Line {
 
   readonly open = (url: string): AnySocket =>
     (this.socket = new Socket(this, Number(new URL(url).hostname.split('.')[0]!.slice(1))))
+
+  /** `serial`: of the account's logins. */
+  token(uid: UserId, serial = 1): string {
+    const expires = this.world.time.now() + 1e9
+    const login = { uid, expires, level: 'auth', serial, features: 1, login: '' } as const
+    return this.edges[0]!.deps.tokens.issue(login)
+  }
+
+  troubles(dice: Dice): Move[] {
+    const [isFull, count] = [dice.chance(50), 1 + dice.below(4)]
+    return [
+      [`is held ${isFull}`, () => this.socket?.hold(isFull)],
+      [`gets ${count}`, () => this.socket?.pass(count)],
+      ['is released', () => this.socket?.release()],
+      ['is cut', () => this.socket?.cut()],
+    ]
+  }
 }
 
 export const edgesOf = (world: World): readonly VirtualEdge[] =>
@@ -39,8 +62,11 @@ class Socket implements AnySocket {
   readonly #world: World
   readonly #peer: VirtualClient
   readonly #waiting: string[] = []
+  readonly #arrived: string[] = []
+  #isReading = false
   #isHeld = false
   #isOver = false
+  #atNextPage: (() => void) | null = null
 
   constructor(line: Line, node: number) {
     const { time } = (this.#world = line.world)
@@ -57,6 +83,7 @@ class Socket implements AnySocket {
 
   send(text: string): void {
     if (text === '1') return this.#world.time.soon(() => this.#arrive('0')) // the probe never gets to a session
+    if (text.includes('"what":"data"')) this.#atNextPage?.()
     this.#world.time.soon(() => this.#isOver || this.#peer.sayText(text))
   }
 
@@ -76,13 +103,31 @@ class Socket implements AnySocket {
     this.#peer.pipe.isStalled ||= isFull
   }
 
+  /** As `hold`, when the client next asks for history. */
+  holdAtNextPage(isFull: boolean): void {
+    this.#atNextPage = () => this.hold(isFull)
+  }
+
   /** So many of the frames that wait arrive. */
   pass(count: number): void {
-    for (const data of this.#waiting.splice(0, count)) if (!this.#isOver) this.onmessage({ data })
+    this.#arrived.push(...this.#waiting.splice(0, count))
+    if (!this.#isReading) void this.#read()
+  }
+
+  /** The time of a world goes on between two steps of a promise. A real socket says nothing before all of these are done. */
+  async #read(): Promise<void> {
+    this.#isReading = true
+    while (this.#arrived.length > 0) {
+      for (const data of this.#arrived.splice(0)) if (!this.#isOver) this.onmessage({ data })
+      for (let left = promiseSteps; left > 0; left--) await Promise.resolve()
+    }
+    this.#isReading = false
+    if (!this.#isHeld && this.#waiting.length === 0 && this.#peer.closed !== null) this.cut()
   }
 
   release(): void {
     this.#isHeld = false
+    this.#atNextPage = null
     this.#peer.pipe.letGo()
     this.#arrive()
   }
@@ -90,8 +135,6 @@ class Socket implements AnySocket {
   #arrive(...more: string[]): void {
     this.#waiting.push(...this.#peer.got.map((it) => JSON.stringify(it)), ...more)
     this.#peer.pipe.received.length = 0
-    if (this.#isHeld) return
-    this.pass(Infinity)
-    if (this.#peer.closed !== null) this.cut()
+    if (!this.#isHeld) this.pass(Infinity)
   }
 }

@@ -20,6 +20,7 @@ import { programs } from './drawn-programs.ts'
 import { protocols } from './drawn-protocols.ts'
 import { providers } from './drawn-providers.ts'
 import { rosters } from './drawn-rosters.ts'
+import { screens } from './drawn-screens.ts'
 import { verdicts } from './drawn-verdicts.ts'
 
 /** `CHAOS_SEEDS=a-b` plays other seeds. With even ones the clocks of the nodes differ. With 2 and 3 of each four, nodes die. */
@@ -48,6 +49,7 @@ test.for(
     protocols,
     providers,
     rosters,
+    screens,
     verdicts,
   }),
 )('in any order of links all ends well: %s', { timeout: 600_000 }, async ([, story]) => {
