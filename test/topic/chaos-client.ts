@@ -16,6 +16,8 @@ export interface Stay {
   /** Its client cannot know whether it is over. */
   doubtful: boolean
   readonly opener: string
+  /** When it was answered, monotonic ms. */
+  readonly at: number
 }
 
 export interface Sent {
@@ -266,6 +268,7 @@ export class ChaosClient implements Principal, Subscriber {
         over: false,
         doubtful: false,
         opener: sent.id,
+        at: this.#world.time.monotonic(),
       })
       this.stays.set(topic, stays)
     }
@@ -334,6 +337,8 @@ export class ChaosClient implements Principal, Subscriber {
     if (info.seq < before || (info.seq === before && !mayRepeat))
       this.#oracle.wrong(`${this.sid}: mark ${key} ${info.seq} after ${before}`)
     this.marks.set(key, info.seq)
+    // It has waited while the session entered, perhaps since before the first of those who are at its node now.
+    if (this.stay(topic)?.at === this.#world.time.monotonic()) this.#ofEarlierStays.add(key)
   }
 
   #end(topic: TopicName): void {
