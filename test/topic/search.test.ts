@@ -67,6 +67,7 @@ test.each([
     world.time.every(250, () => hub.receive(1, [topicKinds.strain, true, true, true]))
     await world.settle(1_000)
     for (let n = 0; n < debtors; n++) hub.debts.charge(`heavy ${n}`, 10_000)
+    hub.debts.charge(anna, 51) // so she is no newer a debtor than they are
     await world.settle(1_000)
     const id = a.send(fndTopic(anna), { kind: 'get', query: { what: ['sub'] } })
     const answers = () => a.got.filter(({ meta, ctrl }) => (meta ?? ctrl)?.id === id)
