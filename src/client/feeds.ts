@@ -63,13 +63,7 @@ export class Feeds {
 
   /** As after a reconnect, for readers who have missed something. */
   attachAgain(topic: string): void {
-    for (const subscription of this.of(topic)) {
-      subscription.detached()
-      this.#later(subscription, () => {
-        subscription.detached() // an attach that was under way may have ended meanwhile, and is too old to decide
-        this.#reattach(subscription)
-      })
-    }
+    for (const subscription of this.of(topic)) this.#attachAnew(subscription)
   }
 
   lost(): void {
@@ -92,7 +86,7 @@ export class Feeds {
     if (pres.what === 'gone') this.attachAgain(pres.src!)
     for (const subscription of this.of(pres.topic)) {
       this.#tell(subscription, (it) => it.pres?.(pres))
-      if (pres.what === 'term') this.#detachedByServer(subscription)
+      if (pres.what === 'term') this.#attachAnew(subscription)
     }
   }
 
@@ -222,7 +216,7 @@ export class Feeds {
       if (!subscription.fetched(span, outcome.kind === 'ok')) return
       if (outcome.kind === 'ok') this.#fetch(subscription)
       // Without R it waits like any other stream from a cursor.
-      else if (outcome.code === 403 && subscription.isResumed) this.#detachedByServer(subscription)
+      else if (outcome.code === 403 && subscription.isResumed) this.#attachAnew(subscription)
       else if (isFinal(outcome)) this.end(subscription, outcome)
       else this.#later(subscription, (next) => this.#fetch(subscription, next), pauseMs)
     })
@@ -233,14 +227,17 @@ export class Feeds {
     for (const subscription of this.of(ctrl.topic)) {
       // A reader is also evicted to become a member. An attach tells that from a removal.
       if (ctrl.params?.['unsub'] !== true || ctrl.topic.startsWith('chn'))
-        this.#detachedByServer(subscription)
+        this.#attachAnew(subscription)
       else this.end(subscription, outcomeOf(ctrl))
     }
   }
 
-  #detachedByServer(subscription: Subscription): void {
+  #attachAnew(subscription: Subscription): void {
     subscription.detached()
-    this.#later(subscription, () => this.#reattach(subscription))
+    this.#later(subscription, () => {
+      subscription.detached() // an attach that was under way may have ended meanwhile, and is too old to decide
+      this.#reattach(subscription)
+    })
   }
 
   /**
