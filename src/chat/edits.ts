@@ -2,6 +2,7 @@ import type { Row } from './entity.ts'
 import { mayHaveKey } from './head-keys.ts'
 import { pageMessages } from './message-pages.ts'
 import type { Write } from './outcome.ts'
+import { replacedSeq } from './replaced-seq.ts'
 import { fromJsonRow, jsonRow, numberFromKey, numberKey } from './row-bytes.ts'
 import { countIds, isIn, joinSpans, nextEndingAbove, withoutSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
@@ -24,16 +25,10 @@ export function isEditing(head: string): boolean {
   return mayHaveKey(head, '"replace"')
 }
 
-/**
- * The message that one with this head replaces. 0: none. Null: `replace` is written in another way than ":12". Apps do not
- * agree on what that means: the JavaScript SDK takes "x:12th" for message 12. Also null for ":0", which they hide as an edit.
- */
+/** {@link replacedSeq} of a head as JSON text. */
 export function editedBy(head: string | null): number | null {
   if (head === null || !isEditing(head)) return 0
-  const { replace } = JSON.parse(head) as { replace?: unknown }
-  if (!replace) return 0
-  if (typeof replace !== 'string' || !/^:\d{1,15}$/.test(replace)) return null
-  return Number(replace.slice(1)) || null
+  return replacedSeq((JSON.parse(head) as { replace?: unknown }).replace)
 }
 
 /** An edit in a row: its distance from the first message of the page, and the message that it replaces. */

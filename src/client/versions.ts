@@ -1,3 +1,4 @@
+import { replacedSeq } from '../chat/replaced-seq.ts'
 import type { DeletedSeqs } from './deletions.ts'
 import type { Data } from './protocol.ts'
 
@@ -105,9 +106,8 @@ export class Versions {
 
   /** As in the stock apps, an edit that fits no message is not shown at all. */
   #place(edit: Data): void {
-    const replace = edit.head?.['replace']
-    const seq = typeof replace === 'string' && /^:\d+$/.test(replace) ? Number(replace.slice(1)) : 0
-    if (seq < 1 || seq >= edit.seq) return
+    const seq = replacedSeq(edit.head?.['replace'])
+    if (!seq || seq >= edit.seq) return
     const entry = this.#entries.findLast(({ original }) => original.seq === seq)
     if (entry !== undefined) return addEdits(entry, [edit])
     if (!this.#mayCome(seq)) return
