@@ -1,4 +1,4 @@
-import type { History } from '../operations.ts'
+import type { History, Operation } from '../operations.ts'
 import { isCounted } from './availability.ts'
 import type { Checker } from './checker.ts'
 import { throughputBeforeFaults, warmFrom } from './coverage.ts'
@@ -87,6 +87,14 @@ function isHostile(fault: string | undefined): boolean {
   return fault?.startsWith('hostile') === true
 }
 
+/**
+ * The lanes that make accounts send several passwords a second from one address. To a node that is a flood, which gives way to everybody.
+ * They are few, but slow enough to be the 99th percentile: of an attack, which convicts a fair cluster, or of the quiet, which excuses any.
+ */
+function isFlood({ invoke }: Operation): boolean {
+  return invoke.key?.startsWith('login:') === true
+}
+
 function attacksOf(history: History): Attack[] {
   const effects = history.facts.filter(({ f, key }) => f === 'effect' && isHostile(key))
   return history
@@ -109,7 +117,7 @@ function partsOf(
   const attacked: Done[][] = attacks.map(() => [])
   for (const operation of history.operations) {
     const { invoke, complete, outcome } = operation
-    if (!complete || !isCounted(operation) || invoke.time < warm) continue
+    if (!complete || !isCounted(operation) || isFlood(operation) || invoke.time < warm) continue
     const [from, to] = [invoke.time, complete.time]
     if (others.some((band) => band.from < to && band.to + afterFault > from)) continue
     const done = { ms: (to - from) / 1e6, isAnswered: outcome !== 'info' }

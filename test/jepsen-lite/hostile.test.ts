@@ -33,6 +33,12 @@ const load = (from: number, to: number, ms: number, type: Op['type'] = 'ok'): Li
     ]
   }).flat()
 
+/** Five sign-ups of `ms` in each second. */
+const signUps = (from: number, to: number, ms: number): Line[] =>
+  load(from, to, ms)
+    .filter(({ process }) => Number(process) % 20 === 0)
+    .map((line) => ({ ...line, process: `l${line.process}`, f: 'create', key: 'login:ann' }))
+
 test.for([
   ['nobody attacked', [...load(0, 5, 10), ...load(5, 10, 90)], 'valid'],
   [
@@ -82,6 +88,16 @@ test.for([
   [
     'a cold start excuses nothing',
     [...load(0, 10, 900), ...load(10, 15, 20), ...fault('hostile', 15, 20), ...load(15, 20, 90)],
+    'invalid',
+  ],
+  [
+    'a flood of passwords may wait',
+    [...load(0, 10, 20), ...fault('hostile', 5, 10), ...signUps(5, 10, 900)],
+    'valid',
+  ],
+  [
+    'nor does it excuse anything',
+    [...load(0, 5, 20), ...signUps(0, 5, 200), ...fault('hostile', 5, 10), ...load(5, 10, 90)],
     'invalid',
   ],
   ['too few operations', [...load(0, 5, 20), ...fault('hostile', 5, 6)], 'unknown'],
