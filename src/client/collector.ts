@@ -23,11 +23,6 @@ export class Collector {
   readonly #found = new Map<number, Data>()
   /** They keep their places in the page, so that no older message moves up. */
   readonly #deleted = new Set<number>()
-  #latest = Infinity
-  /** A page comes newest first. Other messages have come, too: of another page, or from a cursor. */
-  #isMixed = false
-  /** Something was deleted meanwhile, so the node may have held back a part of the page. */
-  #mayLack = false
 
   constructor(topic: string, query: HistoryQuery) {
     this.#topic = topic
@@ -39,17 +34,12 @@ export class Collector {
 
   take(data: Data): void {
     const isAsked = data.seq >= this.#since && data.seq < this.#before
-    if (data.topic !== this.#topic || !isAsked) return
-    this.#found.set(data.seq, data)
-    this.#isMixed ||= data.seq >= this.#latest
-    this.#latest = data.seq
+    if (data.topic === this.#topic && isAsked) this.#found.set(data.seq, data)
   }
 
   /** Leaves out what the object calls deleted: the caller has heard of that before the page ends, and would keep it. */
   forget(object: ServerObject): void {
-    const { ctrl, meta, pres } = object
-    if ((ctrl ?? meta ?? pres)?.topic !== this.#topic) return
-    this.#mayLack ||= pres?.what === 'del' || ctrl?.params?.['del'] !== undefined
+    if ((object.meta ?? object.pres)?.topic !== this.#topic) return
     const isDeleted = deletedBy(object)
     if (isDeleted === undefined) return
     for (const seq of this.#found.keys()) if (isDeleted(seq)) this.#deleted.add(seq)
@@ -57,10 +47,8 @@ export class Collector {
 
   messages(outcome: CallOutcome): readonly Data[] {
     const page = [...this.#found.values()].toSorted((a, b) => a.seq - b.seq).slice(-this.#limit)
-    // Older ones may have moved up into the places of those. Only so many numbers are certainly of a full page.
-    const isFull = outcome.kind === 'ok' && Number(outcome.params['count']) >= this.#limit
-    const end = this.#before === Infinity ? (page.at(-1)?.seq ?? 0) + 1 : this.#before
-    const first = isFull && this.#isMixed && this.#mayLack ? end - this.#limit : 0
+    // Older ones, of another page or from a cursor, may have moved up into the places of messages that were deleted and did not come.
+    const first = outcome.kind === 'ok' ? Number(outcome.params['before'] ?? 0) : 0
     return page.filter(({ seq }) => seq >= first && !this.#deleted.has(seq))
   }
 }

@@ -23,11 +23,13 @@ export async function* historySteps(
   const reacted = part.reactions === undefined ? {} : { withReactions: true }
   let { ranges } = part
   let count = 0
+  // Messages do not say which request they answer. This tells a client where a full page ends, also if some of it does not come.
+  const lowest = countIds(ranges) >= part.limit ? { before: ranges[0]![0] } : {}
   const isComplete = (): boolean => ranges.length === 0 || count >= part.limit
   const counted = (): ServerMessage =>
     count === 0
       ? ctrlMessage(to, 204, ts, { what: 'data' })
-      : ctrlMessage(to, 208, ts, { what: 'data', count })
+      : ctrlMessage(to, 208, ts, { what: 'data', count, ...lowest })
 
   /** Null: the rest was deleted meanwhile. */
   const show = (page: HistoryPage | null | undefined): ServerMessage[] => {

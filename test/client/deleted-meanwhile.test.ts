@@ -72,23 +72,29 @@ test.for([
   },
 )
 
-test('old messages of another reader do not take the place of what is missing in a page', async () => {
-  for (let seq = 1; seq <= 130; seq++) cluster.publish('slf', 'usrBen', seq)
-  const { messages } = cluster.topic('slf')
-  node.fault = (verb, { id, what }) => {
-    if (verb !== 'get' || what !== 'data') return undefined
-    node.fault = () => undefined
-    for (const message of messages.slice(0, 5)) session.data('slf', message)
-    erase(130)
-    for (const message of messages.slice(30).toReversed()) session.data('slf', message)
-    session.ctrl(id, 208, 'delivered', { topic: 'slf', params: { what: 'data', count: 100 } })
-    return 'silent'
-  }
-  const list = new MessageList(client, 'slf')
-  list.subscribe(() => {})
-  await expect.poll(() => seqsOf(list)[0]).toBe(1)
-  expect(seqsOf(list)).toHaveLength(129)
-})
+test.for(['before', 'behind'])(
+  'old messages of another reader do not take the place of one whose deletion is told %s the page',
+  async (when) => {
+    for (let seq = 1; seq <= 130; seq++) cluster.publish('slf', 'usrBen', seq)
+    const { messages } = cluster.topic('slf')
+    node.fault = (verb, { id, what }) => {
+      if (verb !== 'get' || what !== 'data') return undefined
+      node.fault = () => undefined
+      const page = messages.slice(30, 129).toReversed()
+      for (const message of messages.slice(0, 5)) session.data('slf', message)
+      if (when === 'before') erase(130)
+      for (const message of page) session.data('slf', message)
+      const params = { what: 'data', count: 100, before: 31 }
+      session.ctrl(id, 208, 'delivered', { topic: 'slf', params })
+      return 'silent'
+    }
+    const list = new MessageList(client, 'slf')
+    list.subscribe(() => {})
+    await expect.poll(() => seqsOf(list)[0]).toBe(1)
+    if (when === 'behind') erase(130)
+    await expect.poll(() => seqsOf(list)).toHaveLength(129)
+  },
+)
 
 test('a list forgets what was deleted unheard while its first page was under way', async () => {
   for (const text of ['one', 'two']) cluster.publish('slf', 'usrBen', text)

@@ -55,6 +55,21 @@ test('a page of history that is larger than a frame comes whole, at the pace of 
   expect(a.answer(id)).toMatchObject({ code: 208, params: { what: 'data', count: 30 } })
 })
 
+test.for([
+  [{ limit: 3 }, { count: 3, before: 2 }],
+  [
+    { limit: 2, before: 6 },
+    { count: 2, before: 2 },
+  ],
+  [{ limit: 3, before: 3 }, { count: 2 }],
+])('only a full page says where it ends, also across a hole: %j', async ([data, params]) => {
+  const { a } = await scene()
+  for (let i = 0; i < 6; i++) a.publish(team, 'hello')
+  await a.ask(team, { kind: 'del', what: 'msg', delseq: [{ low: 3, hi: 5 }], hard: true })
+  const answer = await a.ask(team, get('data', { data: data! }))
+  expect(answer.params).toEqual({ what: 'data', ...params })
+})
+
 test.for([{}, { search: 'word' }])(
   'who loses the right to read within an answer is refused, and does not take the part for all: %j',
   async (data) => {
