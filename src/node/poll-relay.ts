@@ -21,8 +21,8 @@ export interface PollRelayDeps {
   readonly router: MessageRouter
   /** Serves what other nodes pass on. */
   serve(request: PollRequest): Promise<PollAnswer>
-  /** A message of the session is on its way through another node. `passed` says whether it has left that node. */
-  underWay(sid: string, passed: Promise<boolean>): void
+  /** Follows each message that `serve` has given. `passed` says whether it has left the other node, or is back. */
+  underWay(sid: string, passed: Promise<boolean> | true): void
 }
 
 /**
@@ -83,7 +83,10 @@ export class PeerPollRelay implements PollRelay {
     if (this.#downs.get(from) === downs && this.#deps.peers.isUp(from)) {
       reply(answer)
       this.#deps.underWay(request.sid, this.#hasCaughtUp(from))
-    } else reply(await this.#deps.serve({ sid: request.sid, message: null, missed: answer }))
+    } else {
+      reply(await this.#deps.serve({ sid: request.sid, message: null, missed: answer }))
+      this.#deps.underWay(request.sid, true)
+    }
   }
 
   /** A link keeps its order: a node that answers has dealt with all that was sent to it before. */

@@ -324,7 +324,7 @@ export class ClientServer {
   }
 
   /** As `LongPoll.waitFor`. */
-  pollUnderWay(sid: string, passed: Promise<boolean>): void {
+  pollUnderWay(sid: string, passed: Promise<boolean> | true): void {
     this.#polls.underWay(sid, passed)
   }
 

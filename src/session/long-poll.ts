@@ -12,7 +12,7 @@ export type QueueLimits = Pick<
 /** One message as the client gets it: JSON text without a frame. */
 export const pollEncoding: Encoding = { encode: (json) => Buffer.from(json) }
 
-/** Gets one message. Null: nothing came in time; poll again. `gone`: the session has ended. */
+/** Gets one message, and owes a `waitFor` then. Null: nothing came in time; poll again. `gone`: the session has ended. */
 export type PollDone = (message: Buffer | null | 'gone') => void
 
 /**
@@ -41,7 +41,7 @@ export class LongPoll implements ClientConnection {
   #isGone = false
   #isSlow = false
   #isAsked = false
-  /** The last message may still be lost with the node that passes it on. */
+  /** The last message may still come back, or be lost with the node that passes it on. */
   #isUnderWay = false
   /** Senders that wait while the session takes no more. */
   #paused: (() => void)[] | null = null
@@ -98,9 +98,11 @@ export class LongPoll implements ClientConnection {
     this.#hand()
   }
 
-  /** No message follows until the last one has `passed` the node that relays it. If it has not, the session ends: it would go on with a gap (P4). */
-  async waitFor(passed: Promise<boolean>): Promise<void> {
-    this.#isUnderWay = true
+  /**
+   * No message follows until the last one has `passed`: it is written to the client, or was given back. If it has not, the session ends:
+   * it would go on with a gap (P4).
+   */
+  async waitFor(passed: Promise<boolean> | true): Promise<void> {
     if (!(await passed)) this.cut()
     this.#isUnderWay = false
     this.#hand()
@@ -173,6 +175,7 @@ export class LongPoll implements ClientConnection {
       this.#count(-message.length)
       this.#bounds.untaken.taken(this, 1)
       this.progress++
+      this.#isUnderWay = true // at once: the next poll may have come with the same read of a link
       this.#end(message)
       this.#easeOff()
     } else if (!this.#isOpen) this.#forget()

@@ -103,7 +103,8 @@ export class LongPolling {
     }
   }
 
-  underWay(sid: string, passed: Promise<boolean>): void {
+  /** Must follow each message that `serve` has given. */
+  underWay(sid: string, passed: Promise<boolean> | true): void {
     void this.#polls.get(sid)?.waitFor(passed)
   }
 
@@ -197,6 +198,7 @@ export class LongPolling {
     const answer = await this.#ask({ sid, message: null })
     if (!Buffer.isBuffer(answer)) return this.#answer(response, answer)
     const giveBack = (): void => void this.#ask({ sid, message: null, missed: answer })
+    this.underWay(sid, true) // if the session is here, it goes on when this has run
     if (response.destroyed) return giveBack()
     // The message has left the queue of its session, but it stays in memory if the client does not read the response.
     const { untaken } = this.#deps.queueBounds

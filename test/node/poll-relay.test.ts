@@ -14,7 +14,7 @@ const turn = () => new Promise((resolve) => setImmediate(resolve))
 function twoNodes() {
   const time = new VirtualTime()
   const served: { request: PollRequest; answer: (it: PollAnswer) => void }[] = []
-  const underWay: Promise<boolean>[] = []
+  const underWay: (Promise<boolean> | true)[] = []
   const routers = [new MessageRouter(noMetrics), new MessageRouter(noMetrics)]
   const [near, far] = routers.map(
     (router, at) =>
@@ -77,7 +77,7 @@ test.each([true, false])('P4: a session learns whether its message passed: %s', 
 test('a session goes on whose node is asked before its own link is up', async () => {
   const waiting = Buffer.from('{"data":{"seq":1}}')
   const served: PollRequest[] = []
-  const underWay: Promise<boolean>[] = []
+  const underWay: (Promise<boolean> | true)[] = []
   const start = async (self: number) => {
     const router = new MessageRouter(noMetrics)
     const handlers = { message: router.receive.bind(router), up() {}, down() {} }
@@ -109,6 +109,6 @@ test('a session goes on whose node is asked before its own link is up', async ()
   await until(() => served.length >= 2, 'both to be served')
   proxy.refuse = false
   await until(() => answers.length === 2, 'both answers')
-  expect([answers, underWay]).toEqual([[null, null], []])
+  expect([answers, underWay]).toEqual([[null, null], [true]])
   expect(served).toContainEqual({ ...poll, missed: waiting })
 })

@@ -66,6 +66,17 @@ test.each([
   expect(got).toEqual(['one', next])
 })
 
+test('P4: a message that comes back is not overtaken by the next, although two polls come at once', async () => {
+  const { poll } = opened()
+  const got: string[] = []
+  for (const message of ['one', 'two']) poll.push(Buffer.from(message))
+  poll.poll(() => {}) // its client has given it up
+  poll.poll((message) => got.push(String(message)))
+  poll.giveBack(Buffer.from('one'))
+  await poll.waitFor(true)
+  expect(got).toEqual(['one'])
+})
+
 test('above the bound of all, the client that has not polled for longest is cut', () => {
   const { time, limits, poll, gone } = opened()
   const idle = new LongPoll('', limits, time, () => {})

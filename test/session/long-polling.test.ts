@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { ServerMessage } from '../../src/edge/server-message.ts'
 import { work } from '../../src/edge/work-debts.ts'
-import type { PollRelay } from '../../src/session/long-polling.ts'
+import type { PollAnswer, PollRelay, PollRequest } from '../../src/session/long-polling.ts'
 import { eventually, group, stockKey, TestEdge } from './edge-fixture.ts'
 import { RawClient } from './raw-client.ts'
 
@@ -71,6 +71,13 @@ class Poller {
   close(): void {
     this.#isClosed = true
   }
+}
+
+/** As the relay of its node does, when the link is quick. */
+async function served({ edge }: TestEdge, request: PollRequest): Promise<PollAnswer> {
+  const answer = await edge.poll(request)
+  if (Buffer.isBuffer(answer)) edge.pollUnderWay(request.sid, true)
+  return answer
 }
 
 describe('a session without a WebSocket', () => {
@@ -189,7 +196,7 @@ test('what other nodes pass on to a session that takes no more counts where it w
   const edges = new Map<number, TestEdge>()
   const relay = (self: number): PollRelay => ({
     self,
-    ask: (node, request) => edges.get(node)!.edge.poll(request),
+    ask: (node, request) => served(edges.get(node)!, request),
   })
   const small = { allRequestsBytes: 300_000 }
   await using one = await TestEdge.open(small, [], undefined, relay(1))
@@ -211,7 +218,7 @@ test('any node serves it, and one that is away for a moment does not end it', as
   let isUp = true
   const relay = (self: number): PollRelay => ({
     self,
-    ask: async (node, request) => (isUp ? edges.get(node)!.edge.poll(request) : 'unreachable'),
+    ask: async (node, request) => (isUp ? served(edges.get(node)!, request) : 'unreachable'),
   })
   await using one = await TestEdge.open({}, [], undefined, relay(1))
   await using two = await TestEdge.open({}, [], undefined, relay(2))
@@ -235,7 +242,7 @@ test('a message for a client that hung up at another node goes with the next pol
     self,
     ask: (node, request) => {
       asked++
-      return edges.get(node)!.edge.poll(request)
+      return served(edges.get(node)!, request)
     },
   })
   await using one = await TestEdge.open({}, [], undefined, relay(1))
