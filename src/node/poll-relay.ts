@@ -10,7 +10,7 @@ import { peerKinds } from '../wire/peer-kinds.ts'
 /** A poll is held for up to 25 s by the node that has the session. Above: its answer counts as lost, ms. */
 const answerMs = 40_000
 const kinds = { request: peerKinds.pollRequest, response: peerKinds.pollResponse }
-/** A poll of no session, which nodes of every version answer at once. */
+/** A poll of no session, which nodes of every version answer at once: `gone`. Null, from 0.4.6 on: the message before it was dropped. */
 const probe: PollRequest = { sid: '', message: null }
 
 export interface PollRelayDeps {
@@ -35,6 +35,8 @@ export class PeerPollRelay implements PollRelay {
   readonly #requests: PeerRequests
   /** How often the link to each node has gone down. */
   readonly #downs = new Map<NodeIndex, number>()
+  /** Nodes whose last message has found its poll here. Their probe comes right behind it. */
+  readonly #taken = new Set<NodeIndex>()
 
   constructor(deps: PollRelayDeps) {
     const { bootId, node, peers, router } = deps
@@ -57,6 +59,7 @@ export class PeerPollRelay implements PollRelay {
     return new Promise((resolve) => {
       if (!this.#deps.peers.isUp(to)) return resolve('unreachable')
       this.#requests.ask(to, request, answerMs, (answer, end) => {
+        if (Buffer.isBuffer(answer)) this.#taken.add(to)
         if (end === 'answer') resolve(answer as PollAnswer)
         else if (end === 'not-sent') resolve('unreachable')
         // What a client has sent may wait there for long, while its session takes no more.
@@ -68,6 +71,7 @@ export class PeerPollRelay implements PollRelay {
   /** The link to a node is gone. */
   down(node: NodeIndex): void {
     this.#downs.set(node, (this.#downs.get(node) ?? 0) + 1)
+    this.#taken.delete(node)
     this.#requests.down(node)
   }
 
@@ -78,8 +82,10 @@ export class PeerPollRelay implements PollRelay {
   /** A message for a poll whose node has gone meanwhile, or is not linked yet, waits for the next poll. */
   async #serve(from: NodeIndex, request: PollRequest, reply: Respond): Promise<void> {
     const downs = this.#downs.get(from)
+    // This node may have given up the poll, and told a client that was no longer there.
+    const isDropped = request.sid === probe.sid && !this.#taken.delete(from)
     const answer = await this.#deps.serve(request)
-    if (!Buffer.isBuffer(answer)) return reply(answer)
+    if (!Buffer.isBuffer(answer)) return reply(isDropped ? null : answer)
     if (this.#downs.get(from) === downs && this.#deps.peers.isUp(from)) {
       reply(answer)
       this.#deps.underWay(request.sid, this.#hasCaughtUp(from))
@@ -92,7 +98,7 @@ export class PeerPollRelay implements PollRelay {
   /** A link keeps its order: a node that answers has dealt with all that was sent to it before. */
   #hasCaughtUp(node: NodeIndex): Promise<boolean> {
     return new Promise((resolve) => {
-      this.#requests.ask(node, probe, answerMs, (_, end) => resolve(end === 'answer'))
+      this.#requests.ask(node, probe, answerMs, (answer) => resolve(answer === 'gone'))
     })
   }
 }

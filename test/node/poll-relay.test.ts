@@ -74,6 +74,22 @@ test.each([true, false])('P4: a session learns whether its message passed: %s', 
   expect(await Promise.all(underWay)).toEqual([passes])
 })
 
+test('P4: a message has not passed if the other node had given up its poll', async () => {
+  const { served, underWay, near, far } = twoNodes()
+  for (const isGivenUp of [false, true]) {
+    void near.ask(2, poll)
+    // One direction breaks, and the poll is late on the other.
+    if (isGivenUp) near.down(2)
+    if (isGivenUp) far.down(1)
+    await turn()
+    served.pop()!.answer(Buffer.from('{"data":{"seq":1}}'))
+    await turn()
+    served.pop()!.answer('gone')
+    await turn()
+  }
+  expect(await Promise.all(underWay)).toEqual([true, false])
+})
+
 test('a session goes on whose node is asked before its own link is up', async () => {
   const waiting = Buffer.from('{"data":{"seq":1}}')
   const served: PollRequest[] = []
