@@ -34,9 +34,7 @@ export class Line {
 
   /** `serial`: of the account's logins. */
   token(uid: UserId, serial = 1): string {
-    const expires = this.world.time.now() + 1e9
-    const login = { uid, expires, level: 'auth', serial, features: 1, login: '' } as const
-    return this.edges[0]!.deps.tokens.issue(login)
+    return tokenOf(this.edges[0]!, uid, serial)
   }
 
   troubles(dice: Dice): Move[] {
@@ -48,6 +46,11 @@ export class Line {
       ['is cut', () => this.socket?.cut()],
     ]
   }
+}
+
+export function tokenOf({ world, deps }: VirtualEdge, uid: UserId, serial = 1): string {
+  const expires = world.time.now() + 1e9
+  return deps.tokens.issue({ uid, expires, level: 'auth', serial, features: 1, login: '' })
 }
 
 export const edgesOf = (world: World): readonly VirtualEdge[] =>

@@ -15,6 +15,7 @@ import { members } from './drawn-members.ts'
 import { names } from './drawn-names.ts'
 import { notices } from './drawn-notices.ts'
 import { orders } from './drawn-orders.ts'
+import { polls } from './drawn-polls.ts'
 import { presence } from './drawn-presence.ts'
 import { programs } from './drawn-programs.ts'
 import { protocols } from './drawn-protocols.ts'
@@ -44,6 +45,7 @@ test.for(
     names,
     notices,
     orders,
+    polls,
     presence,
     programs,
     protocols,
