@@ -30,6 +30,8 @@ export interface EntityRequestRow {
   readonly tiny?: true
   /** Logins and push need it. So an edge that is refused for overload asks again. */
   readonly retried?: true
+  /** Only the attempt that has done it is answered `true`. So another answer to a repetition says nothing. */
+  readonly trueOnce?: true
   /** It undoes the deletion of an account. So it is refused until all topics have heard of that: a late one would go, or drop the user. */
   readonly undeletes?: true
 }
@@ -100,7 +102,7 @@ const entityRequests = {
   schedule: { of: ['conversation'], repeat: 'again', grows: true },
   'scheduled-before': { of: ['conversation'], repeat: 'again' },
   scheduled: { of: ['conversation'], repeat: 'again' },
-  unschedule: { of: ['conversation'], repeat: 'again' },
+  unschedule: { of: ['conversation'], repeat: 'again', trueOnce: true },
   'send-scheduled': { of: ['conversation'], repeat: 'again' },
   'import-reactions': { of: ['conversation'], repeat: 'again', grows: true },
   'audit-add': { of: ['audit'], repeat: 'once' },

@@ -35,7 +35,7 @@ import { Proxies } from './proxies.ts'
 import { Publishes } from './publishes.ts'
 import { Requests } from './requests.ts'
 import { Searches } from './search.ts'
-import { nullIfUnreadable, Unanswered } from './topics.ts'
+import { inDoubt, nullIfUnreadable, Unanswered } from './topics.ts'
 import type { Principal, Subscriber, TopicRequest, Topics } from './topics.ts'
 import { withMissed } from './with-missed.ts'
 import { WorkDebts, work } from './work-debts.ts'
@@ -317,8 +317,8 @@ export class Hub implements Topics {
     return new Promise((resolve) => {
       const caller: OwnerCaller = {
         make: (call, _isDoubtful, term) => [topicKinds.entityRequest, call, entity, ask, term],
-        answered: (m) => {
-          if (m[0] === topicKinds.entityResponse) resolve(m[2])
+        answered: (m, _isLast, isDoubtful) => {
+          if (m[0] === topicKinds.entityResponse) resolve(isDoubtful ? inDoubt(ask, m[2]) : m[2])
           return 'done'
         },
         failed: (why) => resolve(new Unanswered(why)),

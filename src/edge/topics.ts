@@ -1,5 +1,6 @@
 import type { EntityResponse, EntityRequest } from '../chat/ask.ts'
 import type { AuthLevel, Command, SessionId } from '../chat/command.ts'
+import { rowOfRequest } from '../chat/entity-requests.ts'
 import { errors, type ErrorCode } from '../errors.ts'
 import type { Revocation } from '../chat/outcome.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -136,6 +137,11 @@ export class Unanswered {
   constructor(why: ErrorCode) {
     this.why = why
   }
+}
+
+/** What an answer is worth after an attempt that may have been carried out. */
+export function inDoubt(ask: EntityRequest, answer: EntityResponse): EntityResponse | Unanswered {
+  return rowOfRequest(ask).trueOnce && answer !== true ? new Unanswered('no-answer') : answer
 }
 
 /** True if nobody knows whether the request was carried out. */
