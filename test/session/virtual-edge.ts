@@ -145,6 +145,7 @@ export class VirtualClient {
   /** Code and reason with which the server closed it. */
   closing: string | null = null
   closed: number | null = null
+  onPing = (): unknown => null
   readonly #world: World
   #next = 1
 
@@ -169,7 +170,7 @@ export class VirtualClient {
       get progress() {
         return queue.progress
       },
-      beat: () => {},
+      beat: () => void this.onPing(),
       pause: () => {},
       resume: () => {},
       end: (code: number, reason: string, isFlushing: boolean) => {

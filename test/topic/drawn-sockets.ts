@@ -1,5 +1,6 @@
 import type { AnySocket } from '../../src/client/client-deps.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
+import type { SessionOptions } from '../../src/session/session-options.ts'
 import { VirtualEdge } from '../session/virtual-edge.ts'
 import type { VirtualClient } from '../session/virtual-edge.ts'
 import type { Dice } from './chaos-time.ts'
@@ -19,7 +20,10 @@ export class Line {
   readonly addresses: readonly string[]
   readonly world: World
   readonly edges: readonly VirtualEdge[]
+  /** The latest. A second one renews the token. */
   socket: Socket | null = null
+  /** Those that are open. */
+  readonly sockets = new Set<Socket>()
   count = 0
 
   constructor(world: World, edges: readonly VirtualEdge[], name: string) {
@@ -39,12 +43,17 @@ export class Line {
 
   troubles(dice: Dice): Move[] {
     const [isFull, count] = [dice.chance(50), 1 + dice.below(4)]
+    const each = (act: (socket: Socket) => void) => () => [...this.sockets].forEach(act)
     return [
-      [`is held ${isFull}`, () => this.socket?.hold(isFull)],
-      [`gets ${count}`, () => this.socket?.pass(count)],
-      ['is released', () => this.socket?.release()],
-      ['is cut', () => this.socket?.cut()],
+      [`is held ${isFull}`, each((it) => it.hold(isFull))],
+      [`gets ${count}`, each((it) => it.pass(count))],
+      ['is released', () => this.releaseAll()],
+      ['is cut', each((it) => it.cut())],
     ]
+  }
+
+  releaseAll(): void {
+    for (const socket of this.sockets) socket.release()
   }
 }
 
@@ -53,8 +62,15 @@ export function tokenOf({ world, deps }: VirtualEdge, uid: UserId, serial = 1): 
   return deps.tokens.issue({ uid, expires, level: 'auth', serial, features: 1, login: '' })
 }
 
-export const edgesOf = (world: World): readonly VirtualEdge[] =>
-  perNode(world, (node) => new VirtualEdge(world, node, bounds))
+export const edgesOf = (
+  world: World,
+  options: Partial<SessionOptions> = {},
+): readonly VirtualEdge[] =>
+  perNode(world, (node) => {
+    const edge = new VirtualEdge(world, node, bounds)
+    Object.assign(edge.deps, { options: { ...edge.deps.options, ...options } })
+    return edge
+  })
 
 /** Leads to a real session. What it has not delivered when it breaks is lost. */
 class Socket implements AnySocket {
@@ -63,6 +79,7 @@ class Socket implements AnySocket {
   onerror = (): void => {}
   onclose = (_event: { code: number; reason: string }): void => {}
   readonly #world: World
+  readonly #line: Line
   readonly #peer: VirtualClient
   readonly #waiting: string[] = []
   readonly #arrived: string[] = []
@@ -75,6 +92,9 @@ class Socket implements AnySocket {
     const { time } = (this.#world = line.world)
     const peer = (this.#peer = line.edges[node - 1]!.open(`${line.name}-${line.count++}@${node}`))
     const write = peer.pipe.write.bind(peer.pipe)
+    this.#line = line
+    line.sockets.add(this)
+    peer.onPing = () => this.#isHeld || peer.session.heardPong()
     peer.pipe.room = 1
     peer.pipe.write = (bytes) => {
       time.soon(() => this.#arrive())
@@ -85,7 +105,8 @@ class Socket implements AnySocket {
   }
 
   send(text: string): void {
-    if (text === '1') return this.#world.time.soon(() => this.#arrive('0')) // the probe never gets to a session
+    this.#peer.session.heardBytes()
+    if (text === '1') return this.#world.time.soon(() => this.#arrive('0')) // the probe is no message of a session
     if (text.includes('"what":"data"')) this.#atNextPage?.()
     this.#world.time.soon(() => this.#isOver || this.#peer.sayText(text))
   }
@@ -93,6 +114,7 @@ class Socket implements AnySocket {
   close(): void {
     if (!this.#isOver) this.#peer.cut()
     this.#isOver = true
+    this.#line.sockets.delete(this)
   }
 
   cut(): void {
