@@ -304,7 +304,7 @@ export class LiveSession {
   }
 
   #becomeReady(): void {
-    if (this.#state !== 'connecting') return
+    if (this.#state !== 'connecting' || this.#connection === null) return // a handler has cut it
     this.#state = 'ready'
     this.#reconnect.succeeded()
     this.#events.resuming?.()

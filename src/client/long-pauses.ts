@@ -29,6 +29,11 @@ export class LongestPause {
     return this.#tooLongMs > minMs || now >= this.#forgetAt
   }
 
+  /** The next node may allow less than the one before. */
+  limit(maxMs: number): void {
+    this.#ms = Math.min(this.#ms, maxMs)
+  }
+
   /** `maxMs`: what the server allows. */
   survived(now: number, maxMs: number): void {
     if (now >= this.#forgetAt) this.#tooLongMs = this.#forgetAt = Infinity
@@ -68,6 +73,7 @@ export class LongPauses {
   constructor(deps: LongPausesDeps) {
     this.#deps = deps
     this.#heardAt = deps.clock.monotonic()
+    deps.longest.limit(deps.maxMs)
     this.#wait(deps.longest.ms)
   }
 

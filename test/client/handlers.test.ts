@@ -74,6 +74,20 @@ test.for(['ready', 'lost', 'loggedOut'])(
   },
 )
 
+test('a handler for loggedOut may connect anew, and what it asks waits for that', async () => {
+  const asked = Promise.withResolvers<unknown>()
+  await logIn({
+    loggedOut: () => {
+      client.reconnect()
+      asked.resolve(client.createAccount({ login: 'ben', password: 'secret' }))
+    },
+  })
+  cluster.tokens.clear()
+  cluster.users.clear()
+  node.cut()
+  expect(await asked.promise).toMatchObject({ kind: 'ok' })
+})
+
 test('a listener of a list that throws holds up no other', async () => {
   await logIn()
   cluster.publish('slf', 'usrBen', 'old')

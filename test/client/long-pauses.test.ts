@@ -11,6 +11,8 @@ class Phone {
   /** The router forgets after so much silence, ms. */
   routerMs: number
   sendingMs = 0
+  /** What the next node allows. */
+  maxMs = 300_000
   #tasks: { at: number; run: () => void }[] = []
   #pauses: LongPauses | null = null
   #lastAt = 0
@@ -31,7 +33,7 @@ class Phone {
       clock: { now: () => this.now, monotonic: () => this.now },
       timers: { after, every: after, soon: (run) => void after(0, run) },
       longest: this.longest,
-      maxMs: 300_000,
+      maxMs: this.maxMs,
       ask: () => {
         const silence = this.now - this.#lastAt
         this.asked.push(silence / 1_000)
@@ -79,6 +81,19 @@ test('behind a router that forgets after 140 s it settles at 120 s, after one br
   phone.to(48 * 3_600)
   expect(Math.round(phone.asked.at(-1)!)).toBe(300)
   expect(phone.breaks).toHaveLength(1)
+})
+
+test('a node that allows less than the one before is asked in time', () => {
+  const phone = new Phone(1_000_000)
+  phone.to(3_600)
+  phone.maxMs = 60_000
+  phone.routerMs = 0
+  phone.send()
+  phone.to(3_621)
+  phone.routerMs = 1_000_000
+  phone.asked.length = 0
+  phone.to(4_000)
+  expect(new Set(phone.asked.map(Math.round))).toEqual(new Set([60]))
 })
 
 test('while messages come nothing is asked', () => {
