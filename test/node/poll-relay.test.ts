@@ -14,7 +14,7 @@ const turn = () => new Promise((resolve) => setImmediate(resolve))
 function twoNodes() {
   const time = new VirtualTime()
   const served: { request: PollRequest; answer: (it: PollAnswer) => void }[] = []
-  const underWay: (Promise<boolean> | true)[] = []
+  const underWay: Promise<boolean>[] = []
   const routers = [new MessageRouter(noMetrics), new MessageRouter(noMetrics)]
   const [near, far] = routers.map(
     (router, at) =>
@@ -31,7 +31,7 @@ function twoNodes() {
           },
         },
         serve: (request) => new Promise((answer) => served.push({ request, answer })),
-        underWay: (_, passed) => void underWay.push(passed),
+        underWay: (_, passed) => void underWay.push(Promise.resolve(passed)),
       }),
   )
   return { time, served, underWay, near: near!, far: far! }

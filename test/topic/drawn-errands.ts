@@ -6,7 +6,7 @@ import type { UserId } from '../../src/ids/user-id.ts'
 import { group } from '../conformance/topic.ts'
 import type { Dice } from './chaos-time.ts'
 import { Annals } from './drawn-annals.ts'
-import { alive, App, pass, truthOf } from './drawn-links.ts'
+import { alive, App, idle, pass, truthOf } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
 import { edgesOf, Line } from './drawn-sockets.ts'
 import type { World } from './world.ts'
@@ -244,10 +244,7 @@ class Errands implements Story {
   /** Nothing happens for longer than a token lasts. Then the connections break. */
   async #night(): Promise<string[]> {
     const before = this.#programs.map(({ lost }) => lost.connections)
-    for (let left = 1.5 * tokenLifetimeS; left > 0; left -= 0.5) {
-      this.#world.time.advance(500)
-      await this.#world.settle(0)
-    }
+    await idle(this.#world, 1_500 * tokenLifetimeS)
     const broken = this.#programs.filter(({ lost }, at) => lost.connections > before[at]!)
     const found = broken.map(({ line }) => `${line.name} has lost its connection at night`)
     for (const { client } of this.#programs) client.reconnect()

@@ -183,6 +183,14 @@ export async function pass(world: World, ms: number): Promise<void> {
   for (let turns = 0; turns < 4; turns++) await world.settle(0)
 }
 
+/** For minutes in which next to nothing happens. */
+export async function idle(world: World, ms: number): Promise<void> {
+  for (let left = ms; left > 0; left -= 500) {
+    world.time.advance(490)
+    await world.settle(0)
+  }
+}
+
 /** A client that takes in each frame as it comes, and sends a request only when the one before is done. */
 export class App extends Client {
   readonly #world: World

@@ -4,7 +4,7 @@ import type { UserId } from '../../src/ids/user-id.ts'
 import { group } from '../conformance/topic.ts'
 import { Annals } from './drawn-annals.ts'
 import type { Dice } from './chaos-time.ts'
-import { alive, App, pass, perNode } from './drawn-links.ts'
+import { alive, App, idle, pass, perNode } from './drawn-links.ts'
 import type { Move, Story, Tell } from './drawn-links.ts'
 import { PollNode } from './drawn-relays.ts'
 import type { Exchange } from './drawn-relays.ts'
@@ -181,6 +181,7 @@ class Polls implements Story {
 
   async wrongs(): Promise<string[]> {
     for (const it of this.#pollers) if (it.end === null && it.isResting) it.poll()
+    if (this.#dice.chance(20)) await idle(this.#world, 70_000) // longer than a poll is held
     // A node that was not reached is asked again. Then each poll brings one message.
     await pass(this.#world, 1_000)
     for (let before = -1; before < this.#gotten; await pass(this.#world, 600)) before = this.#gotten
@@ -201,8 +202,7 @@ class Polls implements Story {
 
   #wrongsOfFrames({ got, frames, session, end }: Poller): string[] {
     const at = got.findIndex((frame, i) => frame !== session.frames[i])
-    if (at >= 0)
-      return [`got frames ${got.slice(at, at + 4).map((it) => session.frames.indexOf(it) - at)}`]
+    if (at >= 0) return [`got ${got[at]} in place of ${session.frames[at]}`]
     const seqs = frames.flatMap(({ data }) => data?.seq ?? [])
     if (seqs.some((seq, i) => seq !== seqs[0] + i)) return [`got ${seqs.join()}`]
     if (end !== null) return []
@@ -230,10 +230,7 @@ class Polls implements Story {
   async #leaks(): Promise<string[]> {
     const world = this.#world
     for (const poller of this.#pollers) poller.vanish()
-    for (let left = goneMs; left > 0; left -= 1_000) {
-      world.time.advance(1_000)
-      await world.settle(0)
-    }
+    await idle(world, goneMs)
     const found = this.#nodes.flatMap(({ left }, at) => left.map((it) => `${at + 1} has ${it}`))
     const timers = world.time.waiting - this.#timersBefore
     if (timers > 0) found.push(`${timers} timers are left`)

@@ -160,23 +160,24 @@ export class PollNode {
   /** The world tells only the topics of its links. */
   #overhear(router: MessageRouter, down: (other: number) => void): void {
     const { topics } = this.#node
-    const { receive, nodeUp, nodeDown } = Object.getPrototypeOf(topics) as typeof topics
+    const receive = topics.receive.bind(topics)
+    const [nodeUp, nodeDown] = [topics.nodeUp.bind(topics), topics.nodeDown.bind(topics)]
     const kinds: readonly number[] = [peerKinds.pollRequest, peerKinds.pollResponse]
     topics.receive = (from, message) => {
-      if (!kinds.includes(message[0])) return receive.call(topics, from, message)
+      if (!kinds.includes(message[0])) return receive(from, message)
       router.receive(from, message.map(withBuffers) as unknown as PeerMessage)
     }
     topics.nodeUp = (other) => {
       const kept = this.#kept.get(other)?.splice(0) ?? []
       this.#up.add(other)
       for (const response of kept) this.#post(other, response)
-      nodeUp.call(topics, other)
+      nodeUp(other)
     }
     topics.nodeDown = (other) => {
       this.#up.delete(other)
       this.#kept.delete(other)
       down(other)
-      nodeDown.call(topics, other)
+      nodeDown(other)
     }
   }
 }
