@@ -266,7 +266,7 @@ export class Conversation implements Entity {
   }
 
   sweepAt(limits: ChatLimits): number {
-    return sweepTime(this.#state.head, this.#state.times, limits)
+    return sweepTime(this.name, this.#state.head, this.#state.times, limits)
   }
 
   dueAt(): number {

@@ -1,3 +1,4 @@
+import { sysTopic } from '../ids/topic-name.ts'
 import type { Json } from './command.ts'
 import type { ChatLimits, Row } from './entity.ts'
 import { isObject } from './json-merge.ts'
@@ -269,12 +270,18 @@ export function stepMs(keepS: number): number {
 /**
  * The first seq that is kept. It never falls, and leaves at least the newest `keepMessages` and
  * everything younger than `keepMessagesS`. It moves in steps, so that few batches have to pay for
- * it.
+ * it. Reports go only by age: anybody can send them, and would push out those about themselves.
  */
-export function keptFrom(head: Head, marks: TimeMarks, now: number, limits: Retention): number {
+export function keptFrom(
+  name: string,
+  head: Head,
+  marks: TimeMarks,
+  now: number,
+  limits: Retention,
+): number {
   const { keepMessages, keepMessagesS } = limits
   let { kept } = head
-  if (keepMessages > 0) {
+  if (keepMessages > 0 && name !== sysTopic) {
     const step = Math.max(1, Math.min(maxTrimStep, keepMessages >> 3))
     const from = marks.before(head.seq + 1, keepMessages)
     if (from >= kept + step) kept = from
@@ -288,15 +295,16 @@ export function keptFrom(head: Head, marks: TimeMarks, now: number, limits: Rete
 }
 
 /** From when on a sweep has messages to remove if nothing else happens in the topic, ms. 0: at once. Infinity: never. */
-export function sweepTime(head: Head, marks: TimeMarks, limits: Retention): number {
+export function sweepTime(name: string, head: Head, marks: TimeMarks, limits: Retention): number {
   if (head.swept < head.kept) return 0
   if (head.state !== 'live') return Infinity
-  const areTooMany = keptFrom(head, marks, -Infinity, limits) > head.kept
+  const areTooMany = keptFrom(name, head, marks, -Infinity, limits) > head.kept
   return areTooMany ? 0 : marks.nextExpiry(head, limits)
 }
 
 /** The `sweepTime` of an idle topic, whether it was deleted, and where it lacks marks. Its head and time rows tell that. */
 export function sweepOf(
+  name: string,
   head: Uint8Array,
   times: Uint8Array | undefined,
   limits: Retention,
@@ -305,5 +313,9 @@ export function sweepOf(
   const row = times === undefined ? undefined : { table: 0, key: head, value: times }
   const marks = TimeMarks.open(row)
   const isGone = decoded.state === 'gone'
-  return { at: sweepTime(decoded, marks, limits), isGone, vague: marks.vague(decoded, limits) }
+  return {
+    at: sweepTime(name, decoded, marks, limits),
+    isGone,
+    vague: marks.vague(decoded, limits),
+  }
 }

@@ -236,7 +236,7 @@ export class TopicState {
   trim(now: number, limits: Retention, isTimeInDoubt = false): PresEvent | null {
     const { head } = this
     const notice = isTimeInDoubt ? null : this.#expire(now)
-    const kept = keptFrom(head, this.times, isTimeInDoubt ? -Infinity : now, limits)
+    const kept = keptFrom(this.name, head, this.times, isTimeInDoubt ? -Infinity : now, limits)
     if (kept === head.kept) return notice
     assert(kept > head.kept && kept <= head.seq + 1, 'CHAT-9', { kept, head })
     head.kept = kept

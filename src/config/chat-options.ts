@@ -86,7 +86,7 @@ export const chatOptions = {
     max: 1_000_000_000,
     section: 'chat',
     isShared: true,
-    says: 'Newest messages that a topic keeps; older ones are trimmed, an eighth of this (at most 256) at once. 0: all are kept.',
+    says: 'Newest messages that a topic keeps; older ones are trimmed, an eighth of this (at most 256) at once. It does not hold for reports. 0: all are kept.',
   },
   'keep-messages-s': {
     type: 'number',

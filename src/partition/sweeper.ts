@@ -233,7 +233,7 @@ export class Sweeper {
   async #timeOf(name: string): Promise<number> {
     const entity = entityKey(name)
     const { head, times, isErasing } = await this.#rows.sweepRows(entity)
-    const { at, isGone, vague } = this.#judge(head, times)
+    const { at, isGone, vague } = this.#judge(name, head, times)
     if (vague.length > 0 && (await this.#findsMarks(name, vague))) return 0
     if (isErasing) return 0
     if (!isGone || !name.startsWith('grp')) return at
@@ -257,9 +257,13 @@ export class Sweeper {
   }
 
   /** Rows that cannot be parsed count as due: the partition deals with them when it opens the topic, and the round goes on. */
-  #judge(head: Uint8Array, times: Uint8Array | undefined): ReturnType<typeof sweepOf> {
+  #judge(
+    name: string,
+    head: Uint8Array,
+    times: Uint8Array | undefined,
+  ): ReturnType<typeof sweepOf> {
     try {
-      return sweepOf(head, times, this.#limits)
+      return sweepOf(name, head, times, this.#limits)
     } catch {
       return { at: 0, isGone: false, vague: [] }
     }

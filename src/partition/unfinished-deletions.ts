@@ -51,7 +51,7 @@ export async function hasRowsToSweep(
 ): Promise<boolean> {
   const entity = entityKey(name)
   const { head, times, isErasing } = await rows.sweepRows(entity)
-  const { at, isGone } = sweepOf(head, times, limits)
+  const { at, isGone } = sweepOf(name, head, times, limits)
   if (at <= now || isErasing) return true
   if (!isGone || !name.startsWith('grp')) return false
   return (await rows.read(entity, tables.member, tables.member + 1, { limit: 1 })).length > 0

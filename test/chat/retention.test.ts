@@ -50,12 +50,12 @@ describe('by number', () => {
       expect(w.entity(team).needsSweep?.()).toBe(left > 0)
     }
     expect(seqs(w)).toHaveLength(100)
-    expect(sweepOf(encodeHead(head(w)), undefined, w.limits).at <= w.now).toBe(false)
+    expect(sweepOf(team, encodeHead(head(w)), undefined, w.limits).at <= w.now).toBe(false)
   })
 
   test('an idle topic is found due by its head alone, and a sweep trims it', () => {
     const w = group(30)
-    const due = () => sweepOf(encodeHead(head(w)), undefined, w.limits).at <= w.now
+    const due = () => sweepOf(team, encodeHead(head(w)), undefined, w.limits).at <= w.now
     expect(due()).toBe(false)
     w.limits = kept(10)
     expect(due()).toBe(true)
@@ -95,7 +95,7 @@ describe('by age', () => {
     const w = group(5)
     w.limits = kept(0, 60)
     w.now += 61_000
-    expect(sweepOf(encodeHead(head(w)), undefined, w.limits).at <= w.now).toBe(true)
+    expect(sweepOf(team, encodeHead(head(w)), undefined, w.limits).at <= w.now).toBe(true)
     w.ask(team, { kind: 'sweep' })
     expect(seqs(w)).toEqual([])
     expect(head(w)).toMatchObject({ seq: 5, kept: 6, swept: 6 })
@@ -120,7 +120,7 @@ describe('by age', () => {
           state.touched = now
           const ends = { keepMessages: 0, keepMessagesS }
           marks.wrote(state.seq, now, written.at(-2) ?? 0, ends)
-          const from = keptFrom(state, marks, now, ends)
+          const from = keptFrom(team, state, marks, now, ends)
           expect(from).toBeGreaterThanOrEqual(state.kept)
           for (let seq = state.kept; seq < from; seq++) {
             expect(written[seq - 1]).toBeLessThanOrEqual(now - keepMessagesS * 1000)

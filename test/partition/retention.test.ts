@@ -3,7 +3,7 @@ import { maxErased } from '../../src/chat/erasing.ts'
 import { Conversation } from '../../src/chat/conversation.ts'
 import { rowsPerStep } from '../../src/chat/open.ts'
 import { tables } from '../../src/chat/tables.ts'
-import { grpTopic } from '../../src/ids/topic-name.ts'
+import { grpTopic, sysTopic } from '../../src/ids/topic-name.ts'
 import { entityKey } from '../../src/partition/rows.ts'
 import { maxPlanned } from '../../src/partition/sweep-plan.ts'
 import { filled, life, topics } from './lives.ts'
@@ -17,6 +17,18 @@ test('a lower limit: the new owner finds idle topics and trims them, a bounded s
   expect(Math.min(...after)).toBe(1_200 - 512)
   await it.pass(20_000)
   expect(await Promise.all(topics.map((topic) => it.count(topic)))).toEqual([50, 50, 50, 50, 50])
+})
+
+test('no flood of reports pushes out earlier ones, but they go by age', async () => {
+  const it = life({ keepMessages: 4, keepMessagesS: 600 })
+  await it.lead()
+  it.publish(sysTopic, 1, 20)
+  await it.pass(5_000)
+  expect(await it.count(sysTopic)).toBe(20)
+  const old = it.restart({ keepMessages: 4, keepMessagesS: 600 }, 590_000)
+  await old.lead()
+  await old.pass(20_000)
+  expect(await old.count(sysTopic)).toBe(0)
 })
 
 test('idle topics are emptied when their messages are too old, and not before', async () => {
