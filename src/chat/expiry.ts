@@ -1,5 +1,7 @@
 import { R } from './access-mode.ts'
+import type { Env } from './entity.ts'
 import type { PresEvent } from './event.ts'
+import { keptFrom } from './retention.ts'
 import { wireRanges } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import type { TopicState } from './topic-state.ts'
@@ -12,6 +14,11 @@ export function expiredIn(s: TopicState, now: number): readonly Span[] {
   if (over === null) return none
   const hidden = [[[1, s.head.kept] as const], ...s.deletions.listsOf('')]
   return s.rareIfAny?.edits.expired(over, hidden, s.head.clear) ?? [over]
+}
+
+/** The first message that the operator's limits keep by now. After a start the sweep of an idle topic may come long after that. */
+export function keptBy({ name, head, times }: TopicState, env: Env): number {
+  return keptFrom(name, head, times, env.isTimeInDoubt === true ? -Infinity : env.now, env.limits)
 }
 
 /** Apps ask only for what is behind the last deletion of which they have heard. So those that are attached must hear of this one. */

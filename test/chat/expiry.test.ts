@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { maxGrowingSpans } from '../../src/chat/deletion-log.ts'
 import { tables } from '../../src/chat/tables.ts'
-import { group, head, keep, publish, read, seqs } from './retained.ts'
-import { anna, ben, pub, team } from './world.ts'
+import { group, head, keep, kept, publish, read, seqs } from './retained.ts'
+import { anna, ben, codes, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
 const edit = (w: World, seq: number) =>
@@ -14,6 +14,21 @@ function expectLeft(w: World, left: readonly number[]): void {
   w.open(team)
   expect([read(w), seqs(w)]).toEqual([left, left])
 }
+
+test('what is too old for the operator is not shown before its sweep, unless the time is in doubt', () => {
+  const w = group()
+  w.limits = kept(0, 60)
+  publish(w, 1)
+  w.run(ben, team, { kind: 'set', react: { seq: 1, val: '👍' } })
+  w.now += 30_000
+  publish(w, 1)
+  w.now += 40_000
+  w.isTimeInDoubt = true
+  expect(read(w)).toEqual([1, 2])
+  w.isTimeInDoubt = false
+  expect(codes(w.run(ben, team, { kind: 'get', query: { what: ['react'] } }))).toEqual([204])
+  expectLeft(w, [2])
+})
 
 test('an edit stays with a message that stays, so the old text never comes back', () => {
   const w = group(1)

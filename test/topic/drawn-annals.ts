@@ -51,11 +51,20 @@ export class Annals {
   /** A message may stay a 32nd of its time too long. Any node may be the owner, also the one whose clock is behind. */
   mustBeGone(seq: number): boolean {
     const now = Math.min(...this.#world.nodes.map(({ clock }) => clock.now()))
-    return this.#isDeleted(seq) || this.#isOver(seq, 33 / 32, now)
+    return (
+      this.#isDeleted(seq) || this.#isOver(seq, 33 / 32, now) || this.#isTrimmed(seq, 33 / 32, now)
+    )
   }
 
   mayBeGone(seq: number): boolean {
+    if (this.mayBeTrimmed(seq)) return true
     return this.#isDeleted(seq) || this.#over.has(this.#firstOf(seq)) || this.#mayBeOver(seq)
+  }
+
+  /** Its edits need not outlive such a message: they expire like any other then. */
+  mayBeTrimmed(seq: number): boolean {
+    const now = Math.max(...this.#world.nodes.map(({ clock }) => clock.now()))
+    return this.#isTrimmed(this.#firstOf(seq), 1, now)
   }
 
   reactionsTo(seq: number, uids: readonly UserId[]): string[] {
@@ -86,6 +95,14 @@ export class Annals {
     if (this.keeping === undefined || first < this.keeping.from) return false
     const written = Math.max(this.keeping.since, this.messages.get(first)!.ts)
     return written + share * this.keeping.keepS * 1_000 <= now
+  }
+
+  /** By the limits of the operator. For them an edit is a message of its own. */
+  #isTrimmed(seq: number, share: number, now: number): boolean {
+    const { keepMessages, keepMessagesS } = this.#world.limits
+    if (keepMessages > 0 && seq <= this.messages.size - keepMessages) return true
+    const times = [...this.messages.values()].slice(0, seq).map(({ ts }) => ts)
+    return keepMessagesS > 0 && Math.max(...times) + share * keepMessagesS * 1_000 <= now
   }
 
   #row(table: number, key: Uint8Array, value: Uint8Array | null): void {

@@ -292,7 +292,8 @@ class Later implements Story {
     const annals = this.#annals
     const seqs = [...annals.messages.keys()]
     const gone = seqs.filter((seq) => annals.mustBeGone(seq))
-    const unstored = seqs.filter((seq) => !annals.stored.has(seq))
+    // A later deletion hides a trim from attached apps (protocol-extensions.md).
+    const unstored = seqs.filter((seq) => !annals.stored.has(seq) && !annals.mayBeTrimmed(seq))
     const attached = apps.filter((it) => it.isIn(this.#topic) && !it.isInDoubt)
     for (const app of attached) app.askAgain(this.#topic)
     const anew = await this.#anew(living)
@@ -345,6 +346,7 @@ class Later implements Story {
 export const later: Tell = async ({ world, uids, clients }, dice) => {
   const topic = dice.pick([group, channel, p2pName(uids[0]!, uids[1]!)])
   const story = new Later(world, dice, topic, isGroup(topic) ? uids : uids.slice(0, 2))
+  Object.assign(world.limits, dice.pick([{}, {}, { keepMessages: 4 }, { keepMessagesS: 120 }]))
   const asChannel = { create: 'chn', desc: { defacs: { auth: 'JRWPS' } } }
   await clients[0]!.sub(topic, topic === channel ? asChannel : {})
   for (const text of ['first', 'second']) clients[0]!.publish(topic, text)

@@ -51,6 +51,20 @@ export class World {
   isFull = false
   /** What owners take for the voters, by partition. Missing: they name none. */
   voters: (readonly NodeIndex[])[] = []
+  /** Of all nodes. A change counts at once. */
+  readonly limits = {
+    maxSubscriberCount: 300,
+    maxChannelReaders: 1_000,
+    maxTagCount: 16,
+    minTagLength: 2,
+    maxTagLength: 96,
+    messageDeleteAgeS: 600,
+    keepMessages: 0,
+    keepMessagesS: 0,
+    callTimeoutS: 30,
+    reactions: ['👍', '👎'],
+    p2pDelete: true,
+  }
   /** Of nodes. It gives each its boot id. */
   starts = 0
   /** They hear of each node that has started again. */
@@ -210,19 +224,7 @@ export class WorldNode {
         logger: silentLogger,
         metrics: noMetrics,
         memory: ampleMemory(time, timers),
-        limits: {
-          maxSubscriberCount: 300,
-          maxChannelReaders: 1_000,
-          maxTagCount: 16,
-          minTagLength: 2,
-          maxTagLength: 96,
-          messageDeleteAgeS: 600,
-          keepMessages: 0,
-          keepMessagesS: 0,
-          callTimeoutS: 30,
-          reactions: ['👍', '👎'],
-          p2pDelete: true,
-        },
+        limits: world.limits,
         get deliveries() {
           return outside.deliveries
         },
