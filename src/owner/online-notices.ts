@@ -54,6 +54,8 @@ export class OnlineNotices implements Audience {
   #inheriting: Cancel | null = null
   /** Members who have no P here. Of a group only those who are here: any number may have left it. */
   #muted: Set<UserId> | null = null
+  /** Users who are here by the word of a node, and whose rights the rules have yet to tell. Null: none. */
+  #unchecked: Set<UserId> | null = null
   /** The program of each user that others were last told. Null: of none. */
   #agents: SmallMap<UserId, string> | null = null
   /** So many members have the group open that nobody is told who. */
@@ -83,6 +85,7 @@ export class OnlineNotices implements Audience {
   }
 
   came(uid: UserId, isBackground: boolean): void {
+    if (this.#kind === 'grp') this.#checked(uid) // to let them in, the rules have told whether they only read
     this.#check(uid, isBackground ? backgroundMs : 0)
   }
 
@@ -157,8 +160,19 @@ export class OnlineNotices implements Audience {
     this.#topic.publish([{ kind: 'present', uids }])
   }
 
+  /** The user may have blocked the other one, or only read. Until `learn`, no other event or timer must announce them. */
+  doubt(uid: UserId): void {
+    const isConcerned = this.#kind === 'grp' ? this.#presence.attached(uid) : this.#kind === 'p2p'
+    if (isConcerned && !this.#announcer.isAnnounced(uid)) (this.#unchecked ??= new Set()).add(uid)
+  }
+
+  #checked(uid: UserId): void {
+    if (this.#unchecked?.delete(uid) === true && this.#unchecked.size === 0) this.#unchecked = null
+  }
+
   /** Takes note of a member's rights. Returns true if the member became visible or hidden by that. */
   learn(uid: UserId, mode: number): boolean {
+    this.#checked(uid)
     if (this.#kind === 'grp' && !this.#presence.isHere(uid)) return false
     const isMuted = !isSeeing(mode)
     if (isMuted === (this.#muted?.has(uid) === true)) return false
@@ -194,6 +208,7 @@ export class OnlineNotices implements Audience {
     if (this.#kind !== 'p2p' && this.#kind !== 'grp') return
     if (this.#kind === 'grp') {
       if (this.#muted?.has(uid) === true && !this.#presence.isHere(uid)) this.#muted.delete(uid)
+      if (!this.#presence.attached(uid)) this.#checked(uid)
       this.#countHeads()
     }
     this.#announcer.check(uid, ms)
@@ -212,6 +227,7 @@ export class OnlineNotices implements Audience {
   isOn(subject: Subject): boolean {
     const presence = this.#presence
     if (subject === 'topic') return this.#kind === 'grp' && presence.active
+    if (this.#unchecked?.has(subject) === true) return false
     if (this.#kind === 'grp') {
       return !this.#isCrowd && presence.attached(subject) && !presence.isReader(subject)
     }
