@@ -13,6 +13,7 @@ import { library } from './drawn-library.ts'
 import { lists, listsWithFates } from './drawn-lists.ts'
 import { logins } from './drawn-logins.ts'
 import { members } from './drawn-members.ts'
+import { moderation } from './drawn-moderation.ts'
 import { names } from './drawn-names.ts'
 import { notices } from './drawn-notices.ts'
 import { orders } from './drawn-orders.ts'
@@ -44,6 +45,7 @@ test.for(
     listsWithFates,
     logins,
     members,
+    moderation,
     names,
     notices,
     orders,
