@@ -138,6 +138,7 @@ test('reports reach the operator', async () => {
   const { reports } = await run('admin', 'reports')
   expect(reports).toMatchObject([{ seq: 1, content: { report: group } }, { seq: 2 }])
   expect((await cluster.flotilla('admin', 'reports')).out).toContain(`  report: ${group}\n`)
+  expect(await run('topic', 'remove-all-of', 'sys', 'ben')).toMatchObject({ removed: 2 })
 })
 
 test('a message is removed, and its reader hears of it', async () => {
@@ -225,6 +226,8 @@ test('deleting wants a confirmation, and all of it is in the audit log', async (
     'delete user',
     'set password',
     'set password',
+    'delete message',
+    'delete reactions and scheduled',
     'delete message',
     'read messages',
     'set password',
