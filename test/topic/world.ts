@@ -19,6 +19,7 @@ import type { Principal, Subscriber } from '../../src/edge/topics.ts'
 import type { Revocation } from '../../src/chat/outcome.ts'
 import { JoiningLinks } from './joining-links.ts'
 import { WorldGroup } from './world-group.ts'
+import { usualLimits } from './world-limits.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { ampleMemory } from '../partition/memory.ts'
 import { SetHeap } from './set-heap.ts'
@@ -52,19 +53,7 @@ export class World {
   /** What owners take for the voters, by partition. Missing: they name none. */
   voters: (readonly NodeIndex[])[] = []
   /** Of all nodes. A change counts at once. */
-  readonly limits = {
-    maxSubscriberCount: 300,
-    maxChannelReaders: 1_000,
-    maxTagCount: 16,
-    minTagLength: 2,
-    maxTagLength: 96,
-    messageDeleteAgeS: 600,
-    keepMessages: 0,
-    keepMessagesS: 0,
-    callTimeoutS: 30,
-    reactions: ['👍', '👎'],
-    p2pDelete: true,
-  }
+  readonly limits = { ...usualLimits }
   /** Of nodes. It gives each its boot id. */
   starts = 0
   /** They hear of each node that has started again. */
