@@ -100,16 +100,30 @@ export function signIn() {
   }
 }
 
-/** The latest `most` reports, newest first, and how many there are. A node gives them by pages, the oldest first. */
+/** Reports of one user that are shown. Above: their older ones are not, or a flood would hide those of everybody else. */
+export const mostOfUser = 10
+
+/**
+ * The latest `most` reports, newest first; how many there are; and `[user, count]` of whoever has sent most. A node gives them by
+ * pages, the oldest first.
+ */
 export async function latestReports(most, signal) {
-  let [latest, count, next] = [[], 0, 1]
-  while (next !== null) {
+  const [latest, counts] = [[], new Map()]
+  let [count, busiest] = [0, ['', 0]]
+  for (let next = 1; next !== null;) {
     const page = await api(`topics/sys/messages?since=${next}`, { signal })
-    latest = [...latest, ...page.messages].slice(-most)
+    for (const report of page.messages) {
+      const ofUser = latest.filter(({ from }) => from === report.from)
+      if (ofUser.length === mostOfUser) latest.splice(latest.indexOf(ofUser[0]), 1)
+      if (latest.push(report) > most) latest.shift()
+      const sent = (counts.get(report.from) ?? 0) + 1
+      counts.set(report.from, sent)
+      if (sent > busiest[1]) busiest = [report.from, sent]
+    }
     count += page.messages.length
     next = page.next
   }
-  return { latest: latest.toReversed(), count }
+  return { latest: latest.toReversed(), count, busiest }
 }
 
 /** Users or topics, until there are `enough`. A page may be empty though others follow: each looks at some partitions. */

@@ -1,5 +1,5 @@
 // Users, groups, reports and the audit log. All of it needs the admin token.
-import { api, latestReports, searchPages } from './api.js'
+import { api, latestReports, mostOfUser, searchPages } from './api.js'
 import { element, rows } from './page.js'
 import { reportText } from './report-text.js'
 
@@ -51,13 +51,16 @@ const views = {
     return { heads, body, remark: more(page) }
   },
   async reports(signal) {
-    const { latest, count } = await latestReports(enough, signal)
+    const { latest, count, busiest } = await latestReports(enough, signal)
     const body = latest.map((it) => [
       date(it.ts),
       it.from,
       element('bdi', {}, reportText(it.content)),
     ])
-    const older = count > enough ? `There are ${count}. "flotilla admin reports" shows all.` : ''
+    const [user, sent] = busiest
+    const flood = sent > mostOfUser ? `, ${sent} of them from ${user}` : ''
+    const all = `There are ${count}${flood}. "flotilla admin reports" shows all.`
+    const older = count > latest.length ? all : ''
     const remark = count === 0 ? 'Nobody has reported anything.' : older
     return { heads: ['When', 'From', 'Report'], body, remark, endsInText: true }
   },

@@ -5,7 +5,8 @@ import { reportText } from '../../admin/report-text.ts'
 import type { AuditEntry } from '../../chat/audit.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
-import { print, printJson, printList } from '../output.ts'
+import { harmlessJson } from '../harmless.ts'
+import { print, printJson, printList, printNeeded, printOneOfMany, say, table } from '../output.ts'
 import { askForPassword, askPeople, jsonOption } from './people-call.ts'
 import { showPassword, userCommand } from './users.ts'
 import type { PeopleArguments } from './people-call.ts'
@@ -72,29 +73,48 @@ const reportsCommand: CommandModule<object, PeopleArguments & { since: number }>
       })
       .option('json', jsonOption) as never,
   handler: async ({ since, json, ...where }) => {
-    const reports = []
-    for (let next: number | null = since; next !== null;) {
-      const query: Record<string, string> = { since: String(next) }
-      const page: MessagesPage = await askPeople(where, (admin) =>
-        admin.people('GET', ['topics', 'sys', 'messages'], { query }),
-      )
-      reports.push(...page.messages)
-      next = page.next
-    }
-    if (json) return printJson({ reports })
-    printList(
-      ['number', 'time', 'from', 'says'],
-      reports.map(({ seq, ts, from, content }) => [
+    const pages = reportPages(where, since)
+    if (json) return printReportsAsJson(pages)
+    let isFirst = true
+    for await (const page of pages) {
+      const rows = page.map(({ seq, ts, from, content }) => [
         String(seq),
         time(ts),
         from,
         reportText(content),
-      ]),
-      since > 1
-        ? `nobody has reported anything since number ${since}`
-        : 'nobody has reported anything',
-    )
+      ])
+      const text = table(['number', 'time', 'from', 'says'], rows)
+      await printOneOfMany(isFirst ? text : text.slice(text.indexOf('\n') + 1))
+      isFirst = false
+    }
+    if (isFirst) say(`nobody has reported anything${since > 1 ? ` since number ${since}` : ''}`)
   },
+}
+
+type ReportPages = AsyncGenerator<MessagesPage['messages']>
+
+/** None is empty. Anybody can send more reports than memory holds, so each page is printed before the next is asked for. */
+async function* reportPages(where: Omit<PeopleArguments, 'json'>, since: number): ReportPages {
+  for (let next: number | null = since; next !== null;) {
+    const query: Record<string, string> = { since: String(next) }
+    const page: MessagesPage = await askPeople(where, (admin) =>
+      admin.people('GET', ['topics', 'sys', 'messages'], { query }),
+    )
+    if (page.messages.length > 0) yield page.messages
+    next = page.next
+  }
+}
+
+/** One value, `{reports}`, with a line for each page. */
+async function printReportsAsJson(pages: ReportPages): Promise<void> {
+  let isFirst = true
+  for await (const page of pages) {
+    if (isFirst) printNeeded('{"reports":[')
+    await printOneOfMany(`${isFirst ? '' : ','}${harmlessJson(page).slice(1, -1)}`)
+    isFirst = false
+  }
+  if (isFirst) printJson({ reports: [] })
+  else print(']}')
 }
 
 function time(ms: number): string {
