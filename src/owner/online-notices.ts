@@ -54,7 +54,7 @@ export class OnlineNotices implements Audience {
   #inheriting: Cancel | null = null
   /** Members who have no P here. Of a group only those who are here: any number may have left it. */
   #muted: Set<UserId> | null = null
-  /** Users who are here by the word of a node, and whose rights the rules have yet to tell. Null: none. */
+  /** In a chat of two: users who are here by the word of a node, and whose rights the rules have yet to tell. Null: none. */
   #unchecked: Set<UserId> | null = null
   /** The program of each user that others were last told. Null: of none. */
   #agents: SmallMap<UserId, string> | null = null
@@ -85,7 +85,6 @@ export class OnlineNotices implements Audience {
   }
 
   came(uid: UserId, isBackground: boolean): void {
-    if (this.#kind === 'grp') this.#checked(uid) // to let them in, the rules have told whether they only read
     this.#check(uid, isBackground ? backgroundMs : 0)
   }
 
@@ -160,19 +159,15 @@ export class OnlineNotices implements Audience {
     this.#topic.publish([{ kind: 'present', uids }])
   }
 
-  /** The user may have blocked the other one, or only read. Until `learn`, no other event or timer must announce them. */
+  /** In a chat of two the user may have blocked the other one. Until `learn`, no other event or timer must announce them. */
   doubt(uid: UserId): void {
-    const isConcerned = this.#kind === 'grp' ? this.#presence.attached(uid) : this.#kind === 'p2p'
-    if (isConcerned && !this.#announcer.isAnnounced(uid)) (this.#unchecked ??= new Set()).add(uid)
-  }
-
-  #checked(uid: UserId): void {
-    if (this.#unchecked?.delete(uid) === true && this.#unchecked.size === 0) this.#unchecked = null
+    if (this.#kind === 'p2p' && !this.#announcer.isAnnounced(uid))
+      (this.#unchecked ??= new Set()).add(uid)
   }
 
   /** Takes note of a member's rights. Returns true if the member became visible or hidden by that. */
   learn(uid: UserId, mode: number): boolean {
-    this.#checked(uid)
+    if (this.#unchecked?.delete(uid) === true && this.#unchecked.size === 0) this.#unchecked = null
     if (this.#kind === 'grp' && !this.#presence.isHere(uid)) return false
     const isMuted = !isSeeing(mode)
     if (isMuted === (this.#muted?.has(uid) === true)) return false
@@ -208,7 +203,6 @@ export class OnlineNotices implements Audience {
     if (this.#kind !== 'p2p' && this.#kind !== 'grp') return
     if (this.#kind === 'grp') {
       if (this.#muted?.has(uid) === true && !this.#presence.isHere(uid)) this.#muted.delete(uid)
-      if (!this.#presence.attached(uid)) this.#checked(uid)
       this.#countHeads()
     }
     this.#announcer.check(uid, ms)
@@ -221,16 +215,20 @@ export class OnlineNotices implements Audience {
     this.#isCrowd = !this.#isCrowd
     sometimes(this.#isCrowd, 'owner: so many came to a group that nobody is told who')
     const concerned = this.#isCrowd ? this.#announcer.allOn : this.#presence.users
-    for (const subject of concerned) if (subject !== 'topic') this.#announcer.check(subject, 0)
+    // Most likely the owner before had a crowd, too. If not, the list at the end of the grace tells the nodes.
+    const isSilent = this.#isCrowd && this.#inheriting !== null
+    for (const subject of concerned) {
+      if (subject === 'topic') continue
+      if (isSilent) this.#announcer.forget(subject)
+      else this.#announcer.check(subject, 0)
+    }
   }
 
   isOn(subject: Subject): boolean {
     const presence = this.#presence
-    if (subject === 'topic') return this.#kind === 'grp' && presence.active
+    if (subject === 'topic') return this.#kind === 'grp' && presence.attachedMembers > 0
+    if (this.#kind === 'grp') return !this.#isCrowd && presence.isAttachedMember(subject)
     if (this.#unchecked?.has(subject) === true) return false
-    if (this.#kind === 'grp') {
-      return !this.#isCrowd && presence.attached(subject) && !presence.isReader(subject)
-    }
     return presence.agentOf(subject) !== undefined && this.#muted?.has(subject) !== true
   }
 

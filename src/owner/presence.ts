@@ -31,6 +31,8 @@ export class Presence {
   readonly #sessions = new SmallMap<UserId, SessionId | Set<SessionId>>()
   /** Those of them who read a channel. Nobody is told when they come and go. */
   #readers: Set<UserId> | null = null
+  /** Those of them whom only a report has named. They may be readers, until the rules have told. Null: none. */
+  #unknown: Set<UserId> | null = null
 
   /** Nodes that get the topic's stream. */
   get nodes(): Iterable<NodeIndex> {
@@ -101,7 +103,7 @@ export class Presence {
       for (const sid of own instanceof Set ? own : [own]) sids.delete(sid)
     }
     this.#sessions.delete(uid)
-    this.#readers?.delete(uid)
+    this.reads(uid, false)
   }
 
   /**
@@ -162,6 +164,12 @@ export class Presence {
   reads(uid: UserId, reader: boolean): void {
     if (reader && this.attached(uid)) (this.#readers ??= new Set()).add(uid)
     else this.#readers?.delete(uid)
+    if (this.#unknown?.delete(uid) === true && this.#unknown.size === 0) this.#unknown = null
+  }
+
+  /** True if the user is attached, and known not to read a channel. */
+  isAttachedMember(uid: UserId): boolean {
+    return this.attached(uid) && !this.isReader(uid) && this.#unknown?.has(uid) !== true
   }
 
   isReader(uid: UserId): boolean {
@@ -179,12 +187,12 @@ export class Presence {
 
   /** True if anybody is attached, apart from readers of a channel. */
   get active(): boolean {
-    return this.attachedMembers > 0
+    return this.#sessions.size > (this.#readers?.size ?? 0)
   }
 
-  /** How many users are attached, apart from readers of a channel. */
+  /** How many users are attached, apart from those who read a channel, or may do so. */
   get attachedMembers(): number {
-    return this.#sessions.size - (this.#readers?.size ?? 0)
+    return this.#sessions.size - (this.#readers?.size ?? 0) - (this.#unknown?.size ?? 0)
   }
 
   /** Users who are attached, readers included. */
@@ -225,7 +233,10 @@ export class Presence {
   retell(node: NodeIndex, sids: Interest[3], watchers: readonly Watcher[]): boolean {
     this.orphan(node)
     const edge = this.#edge(node)
-    for (const [sid, uid] of sids) this.#enter(edge, node, sid, uid)
+    for (const [sid, uid] of sids) {
+      if (!this.attached(uid)) (this.#unknown ??= new Set()).add(uid)
+      this.#enter(edge, node, sid, uid)
+    }
     for (const watcher of watchers) this.watch(node, watcher)
     const ghost = this.#ghosts.get(node)
     if (ghost === undefined) return false
@@ -264,7 +275,7 @@ export class Presence {
     if (own instanceof Set) own.delete(sid)
     if (own instanceof Set && own.size > 0) return
     this.#sessions.delete(uid)
-    this.#readers?.delete(uid)
+    this.reads(uid, false)
   }
 
   /** Somebody comes there, who may be allowed to read. */

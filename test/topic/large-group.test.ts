@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
+import { maxSmallGroup } from '../../src/chat/large-group.ts'
+import { grpTopic } from '../../src/ids/topic-name.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import type { Client } from './world.ts'
@@ -131,4 +134,37 @@ test('while many have a group open nobody is told who; when few are left, everyb
   await world.settle(graceMs + 500)
   expect(seen()).toEqual(new Set(clients.slice(1, 10).map(({ uid }) => uid)))
   expect(await rows()).toHaveLength(10)
+})
+
+/** So many people without accounts open the topic at that node. */
+function strangers({ world }: Scene, node: number, count: number, topic: TopicName, said?: string) {
+  return Array.from({ length: count }, (_, n) => {
+    const uid = userIdFromBigInt(BigInt(node * 10_000 + n))
+    const client = new Session(world, node, uid, `n${node}-${n}`)
+    client.send(topic, { kind: 'sub' }, said)
+    return client
+  })
+}
+
+test('a new owner of a channel with many readers announces none of them', async () => {
+  const scene = await Scene.make({ ...spread, place: () => 2 }, 1)
+  const [channel, writer] = [grpTopic(77, 99), scene.client(0)]
+  await writer.sub(channel, { create: 'chn' }, 'nch1')
+  strangers(scene, 1, maxSmallGroup + 1, channel, `chn${channel.slice(3)}`)
+  strangers(scene, 3, 2, channel, `chn${channel.slice(3)}`)
+  await scene.world.settle(graceMs + 500)
+  quiet(scene)
+  scene.world.groupOf(channel).elect(2)
+  await scene.world.settle(graceMs + 500)
+  expect(writer.got).toEqual([])
+})
+
+test('a new owner of a crowded group announces nobody', async () => {
+  const scene = await Scene.make(spread, 1)
+  for (const node of [1, 2, 3]) strangers(scene, node, maxSmallGroup / 2, group)
+  await scene.world.settle(graceMs + 500)
+  quiet(scene)
+  scene.world.groupOf(group).elect(2)
+  await scene.world.settle(graceMs + 500)
+  expect(scene.client(0).got).toEqual([])
 })
