@@ -196,6 +196,8 @@ export interface ListEvent {
 export interface PresentEvent {
   readonly kind: 'present'
   readonly uids: readonly UserId[]
+  /** Some nodes may not have reported yet. Nodes up to 0.4.5 neither say nor heed that. */
+  readonly isEarly?: boolean
 }
 
 /** How some members are now, for one node that may have missed news of them. It tells its sessions what they do not know. */

@@ -41,9 +41,10 @@ export class PresentMembers {
 
   /**
    * Takes the owner's list. Somebody may have come or gone while the group had no owner: returns what sessions must be
-   * told now. `hasSessions`: some are here.
+   * told now. `hasSessions`: some are here. `isEarly`: it may lack some, so it is only better than none.
    */
-  compare(present: readonly UserId[], hasSessions: boolean): readonly PresEvent[] {
+  compare(present: readonly UserId[], hasSessions: boolean, isEarly = false): readonly PresEvent[] {
+    if (isEarly && this.#uids !== null) return []
     const now = new Set(present)
     const before = this.#uids ?? now // the sessions know it from their own lists
     const [doubted, believed] = [this.#doubted, this.#believed ?? []]

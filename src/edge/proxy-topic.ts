@@ -362,7 +362,7 @@ export class ProxyTopic {
       case 'list':
         return this.#deps.listChanged(this.name as string as UserId, event)
       case 'present':
-        for (const news of this.#present.compare(event.uids, this.#hasReaders()))
+        for (const news of this.#present.compare(event.uids, this.#hasReaders(), event.isEarly))
           this.#fanOut.pres(news)
         return
       case 'members':

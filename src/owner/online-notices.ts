@@ -156,7 +156,8 @@ export class OnlineNotices implements Audience {
   tellAll(): void {
     if (this.#kind !== 'grp') return
     const uids = [...this.#announcer.allOn].filter((on): on is UserId => on !== 'topic')
-    this.#topic.publish([{ kind: 'present', uids }])
+    const isEarly = this.#inheriting !== null
+    this.#topic.publish([{ kind: 'present', uids, ...(isEarly && { isEarly }) }])
   }
 
   /** In a chat of two the user may have blocked the other one. Until `learn`, no other event or timer must announce them. */

@@ -4,6 +4,7 @@ import type { UserId } from '../../src/ids/user-id.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { LateLinks } from './late-links.ts'
+import { Client } from './world.ts'
 
 // Who has a group open, as a session sees it that is the first of its node there.
 
@@ -66,4 +67,17 @@ test('a node where nobody has the group open keeps no note of who comes and goes
   present.follow({ ...news, what: 'on', src: came }, false)
   present.follow({ ...news, what: 'off', src: went }, false)
   expect(present.compare([went], true)).toEqual([])
+})
+
+test('who comes just after a change of owner makes nobody go whom a node has yet to report', async () => {
+  const { world, ben, isOnline } = await scene()
+  const links = new LateLinks(world)
+  ben.got.length = 0
+  links.hold(1, 2)
+  world.groupOf(group).elect(2)
+  await world.settle(50)
+  await new Client(world, 2, ben.uid, 'phone').sub(group)
+  links.release(1, 2)
+  await world.settle(2_000)
+  expect(isOnline()).toEqual([])
 })
