@@ -2,10 +2,12 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { patched } from './jepsen-lite/planted/patch.ts'
-import { smallBounds } from './test/small-bounds.ts'
+import { fewAreMany, smallBounds } from './test/small-bounds.ts'
 
 /** Tests that plant bugs in the source. */
 const withMutants = 'test/**/mutants.test.ts'
+/** In its source a dozen people are a large group. */
+const withThrongs = 'test/topic/drawn-throngs.test.ts'
 /**
  * Rooms whose tests start no processes and change nothing global. They load the source once for each worker, and
  * not once for each file, which takes half as long.
@@ -74,7 +76,12 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'in memory', include: inMemory, exclude: [withMutants], isolate: false },
+        test: {
+          name: 'in memory',
+          include: inMemory,
+          exclude: [withMutants, withThrongs],
+          isolate: false,
+        },
       },
       {
         extends: true,
@@ -91,6 +98,7 @@ export default defineConfig({
         plugins: [patchedSource],
         test: { name: 'with mutants', include: [withMutants] },
       },
+      { extends: true, plugins: [fewAreMany], test: { name: 'throngs', include: [withThrongs] } },
     ],
   },
 })

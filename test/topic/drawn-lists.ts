@@ -74,20 +74,20 @@ export function changed(mode: string, change = '+'): string {
 }
 
 /** Fetches its list once, and then follows the news on `me` as the JavaScript SDK does. It asks again if an answer fails or is late. */
-class Keeper extends App {
+export class Keeper extends App {
   readonly rows = new Map<string, Row>()
   readonly #hub: World['nodes'][number]['hub']
-  readonly #topics: readonly TopicName[]
+  readonly #groups: readonly TopicName[]
   /** The first is under way. */
   readonly #requests: Command[] = []
   /** By id. */
   readonly #sent: { readonly command: Command; readonly at: number }[] = []
 
-  constructor(topics: readonly TopicName[], ...login: ConstructorParameters<typeof App>) {
+  constructor(groups: readonly TopicName[], ...login: ConstructorParameters<typeof App>) {
     super(...login)
     const [world, node] = login
     this.#hub = world.node(node).hub
-    this.#topics = topics
+    this.#groups = groups
     if (this.isRefused) this.gone()
     this.#add({ kind: 'sub', get: { what: ['sub'] } })
   }
@@ -124,7 +124,9 @@ class Keeper extends App {
 
   #fetch(name: string): void {
     const asChan = name.startsWith('chn')
-    const topic = this.#topics.find((it) => clientTopicName(it, this.uid, asChan) === name)!
+    const topic = name.startsWith('usr')
+      ? p2pName(this.uid, name as UserId)
+      : this.#groups.find((it) => clientTopicName(it, this.uid, asChan) === name)!
     this.#add({ kind: 'get', query: { what: ['sub'], sub: { topic } } })
   }
 
@@ -287,7 +289,7 @@ class Lists implements Story {
   }
 
   #keep(at: number): Keeper {
-    return new Keeper([group, channel, this.#chat], ...this.#login(at))
+    return new Keeper([group, channel], ...this.#login(at))
   }
 
   #act(at: number): App {
@@ -327,7 +329,7 @@ export const lists = listsOf(false)
 /** The same, also in a channel, while their accounts are suspended and deleted. */
 export const listsWithFates = listsOf(true)
 
-function differences({ sid, rows }: Keeper, fresh: Keeper, withCards: boolean): string[] {
+export function differences({ sid, rows }: Keeper, fresh: Keeper, withCards: boolean): string[] {
   return [...new Set([...rows.keys(), ...fresh.rows.keys()])].flatMap((name) => {
     const [kept, truth] = [rows.get(name)?.promised(), fresh.rows.get(name)?.promised()]
     if (kept === undefined) return [`${sid} lacks ${name}`]
