@@ -52,6 +52,8 @@ export class Commands {
     if (command.kind === 'sub') topics.open(partition.id, topic).presence.listen(from)
     const { term } = partition
     const cameAt = this.#deps.clock.monotonic()
+    // Edges and apps ask what has changed since an answer. The time of its release would hide what was evaluated behind it.
+    const ts = this.#deps.clock.now()
     const line = lineOf(from, sid, topic)
     const entered = command.kind === 'sub' ? this.#entering.begin(from, line) : undefined
     partition.command(topic, actor, command, {
@@ -65,7 +67,8 @@ export class Commands {
         // Apps would keep a message that comes behind the answer to its deletion.
         if (attach !== undefined || outcome.detach === true || command.kind === 'del')
           topics.flush()
-        const send = (said: Outcome): void => this.#answer(actor, m, partition, said, term, after)
+        const send = (said: Outcome): void =>
+          this.#answer(actor, m, partition, said, { term, after, ts })
         if (receipts.length === 0 && !isCutOff && !this.#order.waits(line)) send(outcome)
         else {
           const letIn = attach && topics.open(partition.id, topic).letIn(uid, attach)
@@ -116,14 +119,13 @@ export class Commands {
     [, call, topic, , { kind }, pageBytes, , isWhole = false]: Request,
     partition: Partition,
     outcome: Outcome,
-    term: Term,
-    after: number,
+    { term, after, ts }: { readonly term: Term; readonly after: number; readonly ts: number },
   ): void {
-    const { topics, reads, large, post, refuse, clock } = this.#deps
+    const { topics, reads, large, post, refuse } = this.#deps
     const { node: from, uid } = actor
     const { parts } = outcome
     const message = (said: Outcome): AnswerMessage =>
-      outcomeMessage(call, clock.now(), said, term, topics.reach(topic, outcome))
+      outcomeMessage(call, ts, said, term, topics.reach(topic, outcome))
     const firstRead = parts.findIndex((part) => part.kind !== 'ctrl')
     if (firstRead < 0) post(from, message(outcome))
     else if (large.send(from, uid, message(outcome))) {

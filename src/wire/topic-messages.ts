@@ -146,6 +146,7 @@ type Fields<Message> = Message extends readonly [unknown, ...infer Rest] ? Rest 
 export type AnswerMessage = readonly [
   22,
   call: number,
+  /** When the request came to the owner, ms: the answer shows all that was before. Up to 0.4.5: when it was sent. */
   ts: number,
   parts: readonly ReplyPart[],
   attach: Attached | null,

@@ -5,6 +5,7 @@ import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { limits } from '../../src/limits.ts'
 import { group, Scene } from '../conformance/topic.ts'
+import { LateLinks } from './late-links.ts'
 import { unheard, ways } from './unheard.ts'
 import { account, Client } from './world.ts'
 
@@ -104,6 +105,33 @@ test('what was heard, or was before the session, is not told', async () => {
   later.got.length = 0
   await unheard(world, async () => {})
   expect([...marks(later), ...rights(later)]).toEqual([])
+})
+
+test('a mark is told that came while the first {sub} of a node waited for a commit', async () => {
+  const { world, ann, ben, mark, app: earlier } = await scene()
+  const [late, raft] = [new LateLinks(world), world.groupOf(group)]
+  await earlier.ask(group, { kind: 'leave', unsub: false })
+  await world.settle(60_000)
+  const app = new Client(world, 3, ann.uid, 'next')
+  raft.commits = false
+  late.hold(1, 3)
+  ann.publish(group, 'three') // the {sub} waits behind it
+  await world.settle(10)
+  const id = app.send(group, { kind: 'sub' })
+  await world.settle(10)
+  await mark(ben, 'read', 2)
+  raft.commits = true
+  raft.commit()
+  await world.settle(10)
+  while (app.answer(id) === undefined) {
+    late.pass(1, 3, 1)
+    await world.settle(0)
+  }
+  expect(marks(app)).toEqual([])
+  late.reset(1, 3)
+  late.release(1, 3)
+  await world.settle(1_000)
+  expect(marks(app)).toEqual([[ben.uid, 'read', 2]])
 })
 
 test('nor is anything of the members of a large group', async () => {
