@@ -164,9 +164,9 @@ export class Conversation implements Entity {
         return this.#tellingFiles({ response: true, events: t.d.events, outbox: t.d.outbox })
       }
       case 'shown':
-        return respond(oldestShown(this.#state, ask, env.now))
+        return respond(oldestShown(this.#state, ask, env))
       case 'notice-readers':
-        return respond(noticeReaders(this.#state, ask, env.now))
+        return respond(noticeReaders(this.#state, ask, env))
       case 'schedule':
       case 'scheduled-before':
       case 'scheduled':
@@ -176,7 +176,7 @@ export class Conversation implements Entity {
         return namedAt(result, env.now, 'uid' in ask ? ask.uid : undefined)
       }
       case 'import-reactions':
-        return importReactions(this.#state, ask, env.now)
+        return importReactions(this.#state, ask, env)
       case 'published-before':
         return respond(earlierAnswer(this.#state, ask.uid, ask.keys, env.now))
       case 'producer-end':

@@ -162,7 +162,7 @@ function refuseEdit(s: TopicState, { head, found }: PubCommand, env: Env): Outco
   if (edited === 0) return null
   if (edited === null) return draft(unreadableEdit)
   if (edited > s.head.seq) return draft(editAhead(edited))
-  if (s.goneFor('', edited, edited + 1, env.now).length > 0) {
+  if (s.goneFor('', edited, edited + 1, env).length > 0) {
     return draft(policy(`message ${edited} is gone, and cannot be edited; leave head.replace out`))
   }
   const full = refuseToPileEdit(s, edited, env.limits)

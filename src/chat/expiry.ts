@@ -2,7 +2,7 @@ import { R } from './access-mode.ts'
 import type { Env } from './entity.ts'
 import type { PresEvent } from './event.ts'
 import { keptFrom } from './retention.ts'
-import { wireRanges } from './seq-ranges.ts'
+import { joinSpans, wireRanges } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import type { TopicState } from './topic-state.ts'
 
@@ -19,6 +19,12 @@ export function expiredIn(s: TopicState, now: number): readonly Span[] {
 /** The first message that the operator's limits keep by now. After a start the sweep of an idle topic may come long after that. */
 export function keptBy({ name, head, times }: TopicState, env: Env): number {
   return keptFrom(name, head, times, env.isTimeInDoubt === true ? -Infinity : env.now, env.limits)
+}
+
+/** What members or the operator wanted to be gone by now, and no delete transaction says yet. */
+export function dueIn(s: TopicState, env: Env): readonly Span[] {
+  const [kept, expired] = [keptBy(s, env), expiredIn(s, env.now)]
+  return kept === s.head.kept ? expired : joinSpans([[s.head.kept, kept], ...expired])
 }
 
 /** Apps ask only for what is behind the last deletion of which they have heard. So those that are attached must hear of this one. */

@@ -1,6 +1,6 @@
 import type { UserId } from '../ids/user-id.ts'
 import { J, R } from './access-mode.ts'
-import type { EntityResult } from './entity.ts'
+import type { EntityResult, Env } from './entity.ts'
 import type { TopicEvent } from './event.ts'
 import { clearMark } from './json-merge.ts'
 import { maxReactionLength } from './reactions.ts'
@@ -30,10 +30,10 @@ export interface ReactionsRequest {
 export function importReactions(
   s: TopicState,
   { seq, reactions }: Omit<ReactionsRequest, 'kind'>,
-  now: number,
+  env: Env,
 ): EntityResult {
   const isThere = s.live && seq >= 1 && seq <= s.head.seq
-  if (!isThere || s.goneFor('', seq, seq + 1, now).length > 0) return respond(false)
+  if (!isThere || s.goneFor('', seq, seq + 1, env).length > 0) return respond(false)
   const known = s.rare.reactions.users(seq)
   const events: TopicEvent[] = []
   let refused = 0

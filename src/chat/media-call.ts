@@ -176,7 +176,7 @@ function say({ s, env, d }: Turn, call: MediaCall, webrtc: string, durationMs?: 
   const from = call.parties[0]?.uid ?? ''
   const edited = call.seq
   // Devices stop ringing by this message, so it is stored even if the first one is gone.
-  const isGone = s.goneFor('', edited, edited + 1, env.now).length > 0
+  const isGone = s.goneFor('', edited, edited + 1, env).length > 0
   const { content, mime } = isGone ? { content: '""', mime: undefined } : call
   const head = JSON.stringify({
     ...(mime === undefined ? {} : { mime }),

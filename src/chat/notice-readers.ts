@@ -1,18 +1,19 @@
 import { J, P, R } from './access-mode.ts'
 import { withEdits } from './delete-messages.ts'
 import type { NoticeReaders, NoticeRequest } from './devices.ts'
+import type { Env } from './entity.ts'
 import { ownReadOf, readOf } from './read-marks.ts'
 import { countIds } from './seq-ranges.ts'
 import type { TopicState } from './topic-state.ts'
 
-/** Members who want to hear of the message `seq`, did not write it, have not read it and still can. `now`: ms. */
+/** Members who want to hear of the message `seq`, did not write it, have not read it and still can. */
 export function noticeReaders(
   s: TopicState,
   { seq, from, only }: Extract<NoticeRequest, { kind: 'notice-readers' }>,
-  now: number,
+  env: Env,
 ): NoticeReaders | null {
   if (!s.live) return null
-  if (s.goneFor('', seq, seq + 1, now).length > 0) return { readers: [] }
+  if (s.goneFor('', seq, seq + 1, env).length > 0) return { readers: [] }
   const needed = J | R | P
   const readers: NoticeReaders['readers'][number][] = []
   for (const member of only === undefined ? s.members.all() : [s.members.subscribed(only)]) {

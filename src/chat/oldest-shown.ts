@@ -1,4 +1,5 @@
 import { limits } from '../limits.ts'
+import type { Env } from './entity.ts'
 import { joinSpans, withoutSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import type { TopicState } from './topic-state.ts'
@@ -15,13 +16,13 @@ export interface Shown {
 }
 
 /** Looks through ever longer stretches, because a topic may remember very many deletions. */
-export function oldestShown(s: TopicState, { low, high }: ShownRequest, now: number): Shown {
+export function oldestShown(s: TopicState, { low, high }: ShownRequest, env: Env): Shown {
   const end = Math.min(high, s.head.seq + 1)
   const spans: Span[] = []
   let left: number = limits.maxHistoryPage
   for (let from = Math.max(low, s.head.kept), size = left; from < end && left > 0; size *= 2) {
     const to = Math.min(from + size, end)
-    for (const [first, behind] of withoutSpans([[from, to]], s.goneFor('', from, to, now))) {
+    for (const [first, behind] of withoutSpans([[from, to]], s.goneFor('', from, to, env))) {
       if (left === 0) break
       const count = Math.min(behind - first, left)
       spans.push([first, first + count])

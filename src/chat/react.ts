@@ -36,7 +36,7 @@ export function setReaction(
   if (val.length > maxReactionLength) {
     return malformedReply(`react.val has at most ${maxReactionLength} characters`)
   }
-  const isThere = seq <= s.head.seq && s.goneFor(actor.uid, seq, seq + 1, env.now).length === 0
+  const isThere = seq <= s.head.seq && s.goneFor(actor.uid, seq, seq + 1, env).length === 0
   if (!isThere) return replies.notFound
   const isGone = val === clearMark
   const takesBack = (): boolean => isGone && s.rare.reactions.users(seq).has(actor.uid)

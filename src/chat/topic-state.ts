@@ -9,7 +9,7 @@ import { isEditing } from './edits.ts'
 import type { Env, Row } from './entity.ts'
 import { Erasing, removeMessages } from './erasing.ts'
 import type { PresEvent } from './event.ts'
-import { expiredIn, expiryNotice } from './expiry.ts'
+import { dueIn, expiredIn, expiryNotice } from './expiry.ts'
 import { Members } from './members.ts'
 import type { Member } from './member.ts'
 import type { MediaCall } from './media-call.ts'
@@ -211,11 +211,11 @@ export class TopicState {
     return trimmed.length === 0 ? deleted : joinSpans([...trimmed, ...deleted])
   }
 
-  /** As `hiddenFrom`, and what members wanted to be gone by `now` (ms), even if nothing has removed it yet. */
-  goneFor(uid: UserId | '', low: number, high: number, now: number): Span[] {
+  /** As `hiddenFrom`, and what members or the operator wanted to be gone by now, even if nothing has removed it yet. */
+  goneFor(uid: UserId | '', low: number, high: number, env: Env): Span[] {
     const hidden = this.hiddenFrom(uid, low, high)
-    const expired = expiredIn(this, now)
-    return expired.length === 0 ? hidden : joinSpans([...hidden, ...clipSpans(expired, low, high)])
+    const due = clipSpans(dueIn(this, env), low, high)
+    return due.length === 0 ? hidden : joinSpans([...hidden, ...due])
   }
 
   /** How many messages `uid` must not see in [low, high). */

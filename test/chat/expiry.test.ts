@@ -30,6 +30,23 @@ test('what is too old for the operator is not shown before its sweep, unless the
   expectLeft(w, [2])
 })
 
+test('nor is it in a catch-up or a notice, and it takes no reaction or edit', () => {
+  const w = group()
+  w.limits = kept(0, 60)
+  publish(w, 1)
+  w.now += 30_000
+  publish(w, 1)
+  w.now += 40_000
+  const shown = () => w.ask(team, { kind: 'shown', low: 1, high: 9 })
+  w.isTimeInDoubt = true
+  expect(shown()).toEqual({ spans: [[1, 3]] })
+  w.isTimeInDoubt = false
+  expect.soft(shown()).toEqual({ spans: [[2, 3]] })
+  expect.soft(w.ask(team, { kind: 'notice-readers', seq: 1, from: anna })).toEqual({ readers: [] })
+  const reacted = w.run(ben, team, { kind: 'set', react: { seq: 1, val: '👍' } })
+  expect([codes(reacted), codes(edit(w, 1))]).toEqual([[404], [422]])
+})
+
 test('an edit stays with a message that stays, so the old text never comes back', () => {
   const w = group(1)
   w.run(anna, team, keep(60))
