@@ -9,7 +9,7 @@ import type { Fact } from './fact.ts'
 import { leaveOut } from './leap.ts'
 import type { Member } from './member.ts'
 import type { Outcome } from './outcome.ts'
-import { draft, replies, unreadableRights } from './replies.ts'
+import { acs, draft, ok, replies, unreadableRights } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 import { asPeer, newUserDefaults, offerTo } from './rights.ts'
 import type { TopicState } from './topic-state.ts'
@@ -54,12 +54,22 @@ export function beginP2p(t: Turn, command: SubCommand): Member | CtrlPart | 'ask
   if ('code' in sides) return sides
   const isBlocking = me === undefined && (sides.mine.want & J) === 0
   if (!isBlocking && (sides.mine.given & J) === 0) return replies.denied
+  const former = s.members.get(actor.uid)
+  if (isBlocking && other !== undefined && former !== undefined && isBanned(former))
+    return blockFromOutside(s, former)
   openP2p(t, [mine, theirs])
   setGiven(t, me, sides.mine.given)
   if (!isBlocking) setGiven(t, s.members.get(peer), sides.theirs.given)
   if (other === undefined && !hasBlocked && !isBlocking && !isShutOut) enterPeer(t, peer, sides)
   doubtSuspension(t, peer)
   return me ?? enter(t, actor.uid, sides.mine)
+}
+
+/** Who is banned does not come back for a block. The other one would hear each time that they come and go. */
+function blockFromOutside({ members }: TopicState, former: Member): CtrlPart {
+  former.want &= ~J
+  members.touch(former)
+  return ok({ acs: acs(former.want, former.given) })
 }
 
 /** Who is banned only counts as having left this chat, so that the first message after the ban brings them back. */

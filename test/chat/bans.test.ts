@@ -327,3 +327,15 @@ test.each([true, false])('with p2p-delete %s, a ban ends a call, whoever began i
     )
   }
 })
+
+test('who is banned from a chat and has left it can block it, but not come and go', () => {
+  const w = together()
+  w.run(anna, chat, give(ben, 'N'))
+  w.run(ben, chat, leave)
+  const blocked = w.run(ben, chat, { kind: 'sub', mode: 'N' })
+  expect([codes(blocked), blocked.events, w.run(ben, chat, leave).events]).toEqual([[200], [], []])
+  w.run(anna, chat, give(ben, 'JRWP'))
+  w.run(anna, chat, pub('come back'))
+  expect([rowOf(w, chat, ben), w.ask(chat, { kind: 'blocks', uid: ben })]).toEqual([null, true])
+  expect([join, pub('here')].flatMap((it) => codes(w.run(ben, chat, it)))).toEqual([200, 202])
+})
