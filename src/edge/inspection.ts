@@ -2,6 +2,7 @@ import type { FoundAccount, FoundGroup, AdminLists, WithUnfinished } from '../ch
 import { fileIdBytes, fileIdFromBytes } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
+import { parseTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { limits } from '../limits.ts'
 import type { PageMessage, TopicMessage } from '../wire/topic-messages.ts'
@@ -152,9 +153,15 @@ function nameOf(one: AdminLists[keyof AdminLists]): string {
   return 'uid' in one ? one.uid : one.topic
 }
 
-/** True if a text is part of the id, login, external id or name of a user, or of the id or name of a group. */
+/**
+ * True if a text is part of the id, login, external id or name of a user, or of the id or name of a group. A whole id is not looked
+ * for in names: whoever is reported could hide among thousands of groups that are called so.
+ */
 export function hasText(one: FoundAccount | FoundGroup, text: string): boolean {
   const login = 'uid' in one ? [one.login, one.externalId ?? ''] : []
-  const wanted = text.toLowerCase()
-  return [nameOf(one), one.name, ...login].some((it) => it.toLowerCase().includes(wanted))
+  const id = /^(usr|grp|chn)/.test(text) ? parseTopicName(text.replace(/^chn/, 'grp')) : null
+  const wanted = (id ?? text).toLowerCase()
+  return [nameOf(one), id === null ? one.name : '', ...login].some((it) =>
+    it.toLowerCase().includes(wanted),
+  )
 }

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
-import { p2pName } from '../../src/ids/topic-name.ts'
+import type { FoundGroup } from '../../src/chat/admin-views.ts'
+import { hasText } from '../../src/edge/inspection.ts'
+import { grpTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { PageMessage } from '../../src/wire/topic-messages.ts'
@@ -86,4 +88,14 @@ test('P4: an edge that has missed more than a page gets all of it', async () => 
   }
   await world.settle()
   expect(ben.data(chat).map(([seq]) => seq)).toEqual(seqs)
+})
+
+test('a search for a whole id finds nobody who has taken it as a name', () => {
+  const [reported, uid] = [grpTopic(1, 1), userIdFromHalves(1, 1)]
+  const group = (n: number, name: string) => ({ topic: grpTopic(1, n), name }) as FoundGroup
+  const groups = [group(1, 'Lunch'), group(2, reported), group(3, uid)]
+  const found = (text: string) => groups.filter((it) => hasText(it, text)).map((it) => it.name)
+  expect([found(reported), found(uid)]).toEqual([['Lunch'], []])
+  expect(found(reported.replace('grp', 'chn'))).toEqual(['Lunch'])
+  expect([found('lun'), found(uid.slice(0, 8))]).toEqual([['Lunch'], [uid]])
 })
