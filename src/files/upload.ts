@@ -42,6 +42,12 @@ const maxStrangerBytes = 1024 * 1024
 const formBytes = 64 * 1024
 /** An upload of this size goes to the other nodes while it arrives, bytes. */
 const earlyBytes = 1024 * 1024
+/**
+ * A user may have one file for so many bytes of their quota, and `fewFiles` in any case. Above: 422. However small a file is, it takes
+ * a block of each disk, and a row in the lists of the operator.
+ */
+const bytesPerFile = 4_096
+const fewFiles = 64
 
 export interface FileLimits {
   readonly maxFileBytes: number
@@ -242,7 +248,9 @@ export class Uploads {
       if (quota === 0) continue
       const usage = await this.#deps.ask(entity, { kind: 'file-usage' })
       if (usage === undefined) return 'no-owner'
-      if ((usage as FileUsage).bytes + size > quota) return 'quota'
+      const { files, bytes } = usage as FileUsage
+      const isOneTooMany = files >= fewFiles && (files + 1) * bytesPerFile > quota
+      if (bytes + size > quota || (isOneTooMany && entity !== usageOfAll)) return 'quota'
     }
     return null
   }

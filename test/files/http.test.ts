@@ -228,6 +228,18 @@ describe('uploads', () => {
     await small[Symbol.asyncDispose]()
   })
 
+  test('the quota of a user also bounds how many files they have, however small', async () => {
+    await using small = await FileWorld.of(1, { userQuotaBytes: 65 * 4_096 })
+    const statuses: number[] = []
+    while (statuses.length < 66) {
+      const body = new FormData()
+      body.append('file', new Blob(['x']), 'a')
+      const url = small.url(1, '/v0/file/u/')
+      statuses.push((await fetch(url, { method: 'POST', headers: signedIn, body })).status)
+    }
+    expect(statuses.slice(-2)).toEqual([200, 422])
+  })
+
   test('a full disk takes no file, and gives those that it has', async () => {
     const before = await post([file('kept')])
     world.space.isFull = true
