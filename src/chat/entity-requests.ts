@@ -1,4 +1,5 @@
-import type { EntityRequest } from './ask.ts'
+import type { EntityRequest, EntityResponse } from './ask.ts'
+import type { DeletedFile } from './file-request.ts'
 import type { Repeat, TopicRules } from './verbs.ts'
 
 /** The kinds of rules: those for commands, and those of everything that is no topic. */
@@ -30,13 +31,16 @@ export interface EntityRequestRow {
   readonly tiny?: true
   /** Logins and push need it. So an edge that is refused for overload asks again. */
   readonly retried?: true
-  /** Only the attempt that has done it is answered `true`. So another answer to a repetition says nothing. */
-  readonly trueOnce?: true
+  /** True for the answer that it gets when it meets its own effect. To a repetition without a key, that answer says nothing. */
+  readonly meetsItself?: (answer: EntityResponse) => boolean
   /** It undoes the deletion of an account. So it is refused until all topics have heard of that: a late one would go, or drop the user. */
   readonly undeletes?: true
 }
 
-/** The one table of requests. `again`: it only reads, carries a key, or leads to the same result twice. */
+const is = (said: EntityResponse) => (answer: EntityResponse) => answer === said
+const isUnchanged = (answer: EntityResponse) => (answer as DeletedFile | null)?.changed === false
+
+/** The one table of requests. `again`: it only reads, carries a key, or leads to the same state twice. */
 const entityRequests = {
   card: { of: ['user'], repeat: 'again', retried: true },
   row: { of: ['conversation', 'user'], repeat: 'again', retried: true },
@@ -44,8 +48,8 @@ const entityRequests = {
   agent: { of: ['user'], repeat: 'again' },
   replaces: { of: ['user'], repeat: 'again' },
   list: { of: ['user'], repeat: 'again' },
-  expire: { of: ['user'], repeat: 'again' },
-  'code-create': { of: ['user'], repeat: 'again' },
+  expire: { of: ['user'], repeat: 'again', meetsItself: is(null) },
+  'code-create': { of: ['user'], repeat: 'again', meetsItself: is('too-many') },
   'code-pending': { of: ['user'], repeat: 'again' },
   'code-check': { of: ['user'], repeat: 'again' },
   'proof-add': { of: ['user'], repeat: 'again' },
@@ -75,7 +79,7 @@ const entityRequests = {
   'invitation-return': { of: ['invitations'], repeat: 'again' },
   'app-key-create': { of: ['apps'], repeat: 'again', grows: true },
   'app-key-list': { of: ['apps'], repeat: 'again' },
-  'app-key-revoke': { of: ['apps'], repeat: 'again' },
+  'app-key-revoke': { of: ['apps'], repeat: 'again', meetsItself: is(false) },
   'key-begin': { of: ['keys'], repeat: 'again', grows: true },
   'key-end': { of: ['keys'], repeat: 'again' },
   'set-state': { of: ['user'], repeat: 'once' },
@@ -92,17 +96,17 @@ const entityRequests = {
   erase: { of: ['conversation'], repeat: 'once' },
   'erase-traces': { of: ['conversation'], repeat: 'again' },
   'close-topic': { of: ['conversation'], repeat: 'once' },
-  'give-topic': { of: ['conversation'], repeat: 'again' },
+  'give-topic': { of: ['conversation'], repeat: 'again', meetsItself: is(false) },
   'restore-messages': { of: ['conversation'], repeat: 'again', grows: true },
   'restore-topic': { of: ['conversation'], repeat: 'once', grows: true },
   'hidden-messages': { of: ['conversation'], repeat: 'again' },
-  'discard-messages': { of: ['conversation'], repeat: 'again' },
-  'restore-member': { of: ['conversation'], repeat: 'again', grows: true },
+  'discard-messages': { of: ['conversation'], repeat: 'again', meetsItself: is('made-anew') },
+  'restore-member': { of: ['conversation'], repeat: 'again', grows: true, meetsItself: is(false) },
   'restore-account': { of: ['user'], repeat: 'once', grows: true, undeletes: true },
   schedule: { of: ['conversation'], repeat: 'again', grows: true },
   'scheduled-before': { of: ['conversation'], repeat: 'again' },
   scheduled: { of: ['conversation'], repeat: 'again' },
-  unschedule: { of: ['conversation'], repeat: 'again', trueOnce: true },
+  unschedule: { of: ['conversation'], repeat: 'again', meetsItself: (answer) => answer !== true },
   'send-scheduled': { of: ['conversation'], repeat: 'again' },
   'import-reactions': { of: ['conversation'], repeat: 'again', grows: true },
   'audit-add': { of: ['audit'], repeat: 'once' },
@@ -115,7 +119,7 @@ const entityRequests = {
   'file-commit': { of: ['file'], repeat: 'again' },
   'file-give-up': { of: ['file'], repeat: 'again' },
   'file-find': { of: ['file'], repeat: 'again' },
-  'file-delete': { of: ['file'], repeat: 'again' },
+  'file-delete': { of: ['file'], repeat: 'again', meetsItself: isUnchanged },
   'file-sweep': { of: ['file'], repeat: 'again' },
   'file-usage': { of: ['usage'], repeat: 'again' },
 } as const satisfies Record<EntityRequest['kind'], EntityRequestRow>

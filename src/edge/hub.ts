@@ -35,7 +35,7 @@ import { Proxies } from './proxies.ts'
 import { Publishes } from './publishes.ts'
 import { Requests } from './requests.ts'
 import { Searches } from './search.ts'
-import { inDoubt, nullIfUnreadable, Unanswered } from './topics.ts'
+import { hasKey, inDoubt, nullIfUnreadable, Unanswered } from './topics.ts'
 import type { Principal, Subscriber, TopicRequest, Topics } from './topics.ts'
 import { withMissed } from './with-missed.ts'
 import { WorkDebts, work } from './work-debts.ts'
@@ -323,7 +323,7 @@ export class Hub implements Topics {
         },
         failed: (why) => resolve(new Unanswered(why)),
       }
-      const repeat = 'key' in ask && ask.key !== undefined ? 'again' : rowOfRequest(ask).repeat
+      const repeat = hasKey(ask) ? 'again' : rowOfRequest(ask).repeat
       this.#calls.begin(partitionOf(entity, this.#count), caller, forMs, repeat, payer)
     })
   }

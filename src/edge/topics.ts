@@ -141,7 +141,13 @@ export class Unanswered {
 
 /** What an answer is worth after an attempt that may have been carried out. */
 export function inDoubt(ask: EntityRequest, answer: EntityResponse): EntityResponse | Unanswered {
-  return rowOfRequest(ask).trueOnce && answer !== true ? new Unanswered('no-answer') : answer
+  const isOpen = !hasKey(ask) && rowOfRequest(ask).meetsItself?.(answer) === true
+  return isOpen ? new Unanswered('no-answer') : answer
+}
+
+/** Its entity knows a repetition, and answers it as the first attempt. */
+export function hasKey(ask: EntityRequest): boolean {
+  return 'key' in ask && ask.key !== undefined
 }
 
 /** True if nobody knows whether the request was carried out. */

@@ -25,7 +25,11 @@ vi.mock('../../src/admin/admin-call.ts', async (original) => ({
 }))
 vi.mock('../../src/cli/cluster/find-cluster.ts', async (original) => ({
   ...(await original<object>()),
-  findCluster: () => ['1', '2', '3'].map((name) => ({ name, admin: new AdminClient(name) })),
+  findCluster: () =>
+    ['1', '2', '3'].map((name) => ({
+      name,
+      admin: new AdminClient(name, undefined, () => ['token']),
+    })),
 }))
 vi.mock('../../src/cli/output.ts', async (original) => ({
   ...(await original<object>()),
@@ -67,4 +71,23 @@ test.for([
     const faults = { isSkewed: seed % 2 === 0, isMortal: seed % 4 >= 2 }
     expect(await playDrawn(telling(story), seed, faults), `seed ${seed}`).toEqual([])
   }
+})
+
+test.for([
+  [`file delete ${'A'.repeat(22)} --yes`, { uid: '', changed: false }, { changed: true }],
+  [
+    'topic delete grpAbcDefGhiJk --unfinished --yes',
+    { messages: 0, isDone: true },
+    { mayBeMore: true },
+  ],
+] as const)('after a lost answer it does not say that nothing was to do: %s', async (row) => {
+  const [line, body, said] = row
+  let changes = 0
+  const call = async ({ method, adminToken }: AdminCall) => {
+    if (method === 'GET') return { code: 200, body: { alive: true } }
+    if (!adminToken) return { code: 401, realm: 'cluster', body: { error: 'not-allowed' } }
+    return changes++ === 0 ? { code: 504, body: { error: 'no-answer' } } : { code: 200, body }
+  }
+  terminal = { call: (_: string, it: AdminCall) => call(it), pause: async () => {} } as never
+  expect(await run(line.split(' '))).toMatchObject(said)
 })

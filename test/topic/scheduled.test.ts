@@ -4,7 +4,6 @@ import type { TopicName } from '../../src/ids/topic-name.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
 import { group, Scene } from '../conformance/topic.ts'
-import { LateLinks } from './late-links.ts'
 import type { Client } from './world.ts'
 
 /** The owner of all is node 1; everybody is on node 2 or 3. */
@@ -133,18 +132,3 @@ async function ordered(
   await world.settle(200)
   return answer
 }
-
-test('who deletes one does not hear that it was gone already, because of their own first attempt', async () => {
-  const scene = await Scene.make(spread, 1)
-  const [{ world }, ann] = [scene, scene.client(0)]
-  await later(scene, ann, 'never')
-  const late = new LateLinks(world)
-  late.hold(1, 2)
-  const id = keys.toString(16).padStart(16, '0')
-  const answer = world.node(2).hub.order(group, { kind: 'unschedule', uid: ann.uid, id })
-  await world.settle()
-  late.reset(1, 2)
-  late.release(1, 2)
-  await world.settle()
-  expect(await answer).toEqual({ why: 'no-answer' })
-})

@@ -9,7 +9,7 @@ import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { printJson, printList, say } from '../output.ts'
 import { firstFaults, sizeText } from './backup-texts.ts'
-import { askPeople, jsonOption } from './people-call.ts'
+import { askPeople, changePeople, jsonOption } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 
 /** All that a user uploads or has uploaded, and the cluster still keeps. Adds to `unreadable` the files that may be anybody's. */
@@ -84,9 +84,10 @@ const deleteCommand: CommandModule<object, PeopleArguments & { name: string; yes
     if (yes !== true) {
       throw new CommandFailed('usage', `this cannot be undone. If you mean ${file}, add --yes`)
     }
-    const { uid, changed } = await askPeople<DeletedFile>(where, (admin) =>
+    const done = await changePeople<DeletedFile>(where, (admin) =>
       admin.people('DELETE', ['files', file]),
     )
+    const [uid, changed] = [done.uid, done.changed || done.isInDoubt]
     if (json) return printJson({ deleted: file, uploader: uid, changed })
     const uploaded = uid === '' ? 'at a sign-up, or nobody knows by whom' : `by ${uid}`
     say(`${file} ${changed ? 'is deleted' : 'was deleted already'}. It was uploaded ${uploaded}`)

@@ -12,7 +12,7 @@ import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { harmlessJson } from '../harmless.ts'
 import { print, printJson, printList, printTable, ProgressLine, say } from '../output.ts'
-import { askPeople, jsonOption, lastingName, lookAt } from './people-call.ts'
+import { askPeople, changePeople, jsonOption, lastingName, lookAt } from './people-call.ts'
 import { removeTraces, removeWritten } from './remove-written.ts'
 import { day, findAll } from './users.ts'
 import { pagesOfGroups } from './written-in.ts'
@@ -213,16 +213,19 @@ async function discardRestore(name: string, json: boolean, where: Whereabouts): 
       throw new AdminRefused(error.code, says)
     })
   const line = new ProgressLine()
-  let discarded = 0
+  let [discarded, mayBeMore] = [0, false]
   for (let isDone = false; !isDone;) {
-    const done = await askPeople(where, step)
+    const done = await changePeople(where, step)
+    mayBeMore ||= done.isInDoubt
     discarded += done.messages
     isDone = done.isDone
     if (done.messages > 0) line.progress(`${discarded} hidden messages`)
     else if (!isDone && discarded === 0) line.progress('removing what its deletion has left')
   }
   line.end()
-  if (json) printJson({ topic: name, discarded })
+  if (json) printJson({ topic: name, discarded, ...(mayBeMore && { mayBeMore }) })
+  else if (mayBeMore)
+    say(`${name} has no hidden messages of a restore now; ${discarded} or more were discarded`)
   else if (discarded === 0) say(`${name} has no hidden messages of a restore`)
   else say(`the unfinished restore of ${name} is discarded, with ${discarded} hidden messages`)
 }

@@ -5,6 +5,7 @@ import { firstSerial } from '../../chat/user-record.ts'
 import { parseUserId } from '../../ids/user-id.ts'
 import type { UserId } from '../../ids/user-id.ts'
 import { mayBeDone, Unanswered } from '../../edge/topics.ts'
+import type { Topics } from '../../edge/topics.ts'
 import { administerAccount } from '../account-of-another.ts'
 import {
   admission,
@@ -240,7 +241,10 @@ async function madeBefore(
   if (login === undefined) return null
   const known = await deps.topics.ask(loginKey(login), { kind: 'login-find' })
   if (known === undefined) return refusal('no-owner') // nothing was changed yet
-  if (!isLoginRecord(known) || (await isFreed(deps, known.uid))) return null
+  if (!isLoginRecord(known)) return null
+  const freed = await expire(deps, known.uid)
+  if (freed === true) return null
+  if (mayBeDone(freed)) return refusal('no-owner') // the name may be free now, and a 409 would be final
   const card = await cardSoon(deps, known.uid, checkingMs)
   if (card && (card.state !== 'ok' || at - card.created > repeatedWithinMs)) return taken
   if (hasOtherLogin(card, login)) return taken
@@ -265,10 +269,9 @@ function sendCodes({ deps, lang }: Session, uid: UserId, addresses: readonly Pro
 }
 
 /** Whoever never proved the address that is required here does not keep a login name for ever. */
-async function isFreed(deps: RequestDeps, holder: UserId): Promise<boolean> {
+async function expire(deps: RequestDeps, holder: UserId): ReturnType<Topics['order']> {
   const required = deps.codes?.required ?? []
-  if (required.length === 0) return false
-  return (await deps.topics.order(holder, { kind: 'expire', required })) === true
+  return required.length > 0 && deps.topics.order(holder, { kind: 'expire', required })
 }
 
 /** Logs the new user in. The account appears a moment after its name was claimed. */
