@@ -2,7 +2,7 @@ import { Collector } from './collector.ts'
 import type { HistoryQuery } from './collector.ts'
 import { answersToGet, answersToSet, type ExpectedAnswers } from './expected-answers.ts'
 import { Feeds } from './feeds.ts'
-import { foundInAll, foundInTopic, searchTimeoutMs } from './found.ts'
+import { Finds, foundInAll, foundInTopic, searchTimeoutMs } from './found.ts'
 import type { FoundInAll, FoundInTopic, SearchAnswer } from './found.ts'
 import { guarded } from './guarded.ts'
 import type { ClientEvents, ClientOptions, PublishOptions, SignUp } from './client-options.ts'
@@ -35,7 +35,7 @@ export class FlotillaClient {
   readonly #session: LiveSession
   readonly #feeds: Feeds
   readonly #events: ClientEvents
-  readonly #collectors = new Set<Pick<Collector, 'take'> & Partial<Collector>>()
+  readonly #collectors = new Set<Collector | Finds>()
   readonly #deps: ClientDeps
   readonly #searchTimeoutMs: number
   #newTopics = 0
@@ -254,8 +254,7 @@ export class FlotillaClient {
     extra: { readonly search: string; readonly from?: string | undefined },
     data: object,
   ): Promise<SearchAnswer> {
-    const heard = new Map<string, Data>()
-    const collector = { take: (one: Data) => void heard.set(`${one.topic} ${one.seq}`, one) }
+    const collector = new Finds()
     this.#collectors.add(collector)
     const options = { extra, timeoutMs: this.#searchTimeoutMs }
     const { outcome } = await this.request('get', { topic, what: 'data', data }, options)
@@ -263,7 +262,7 @@ export class FlotillaClient {
     return {
       outcome: ifKnown(outcome, 'found'),
       params: 'params' in outcome ? outcome.params : {},
-      heard: [...heard.values()],
+      heard: collector.heard(),
     }
   }
 
@@ -371,7 +370,7 @@ export class FlotillaClient {
   #receive(object: ServerObject): void {
     const { ctrl, data, meta, pres, info } = object
     if (data !== undefined) for (const collector of this.#collectors) collector.take(data)
-    else for (const collector of this.#collectors) collector.forget?.(object)
+    else for (const collector of this.#collectors) collector.forget(object)
     const isLoose = this.#isLoose((data ?? meta ?? pres ?? info)?.topic ?? '') // before a handler stops
     this.#feeds.object(object)
     if (ctrl !== undefined && ctrl.id === undefined) guarded(() => this.#events.ctrl?.(ctrl))

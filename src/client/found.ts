@@ -1,5 +1,6 @@
+import { deletedBy } from './deletions.ts'
 import type { CallOutcome } from './outcome.ts'
-import type { Data } from './protocol.ts'
+import type { Data, ServerObject } from './protocol.ts'
 
 /** The least deadline of a search, ms. It may ask hundreds of owners, and say nothing until it has found something. */
 export const searchTimeoutMs = 30_000
@@ -26,6 +27,28 @@ export interface FoundInAll {
   readonly messages: readonly Data[]
   /** There are no others. */
   readonly isAll: boolean
+}
+
+/** Collects what comes during a search. */
+export class Finds {
+  readonly #heard = new Map<string, Data>()
+  readonly #deletions: ((one: Data) => boolean)[] = []
+
+  take(one: Data): void {
+    this.#heard.set(`${one.topic} ${one.seq}`, one)
+  }
+
+  /** Leaves out what the object calls deleted, also if that comes later: the caller has heard of it, and would show it again. */
+  forget(object: ServerObject): void {
+    const isDeleted = deletedBy(object)
+    const { pres, meta } = object
+    const about = pres?.topic === 'me' ? pres.src : (meta ?? pres)?.topic
+    if (isDeleted) this.#deletions.push(({ topic, seq }) => topic === about && isDeleted(seq))
+  }
+
+  heard(): Data[] {
+    return [...this.#heard.values()].filter((one) => !this.#deletions.some((has) => has(one)))
+  }
 }
 
 export function foundInTopic(topic: string, answer: SearchAnswer): FoundInTopic {

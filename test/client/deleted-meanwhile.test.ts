@@ -96,6 +96,29 @@ test.for(['before', 'behind'])(
   },
 )
 
+test.for([
+  ['slf', 'before'],
+  ['slf', 'behind'],
+  ['me', 'before'],
+  ['me', 'behind'],
+] as const)('a search on %s leaves out what is called deleted %s it', async ([topic, when]) => {
+  for (const text of ['one', 'two']) cluster.publish('slf', 'usrBen', text)
+  const del = (src: string, low: number) => ({ topic: 'me', src, what: 'del', delseq: [{ low }] })
+  const tell = () => (topic === 'me' ? session.send({ pres: del('slf', 2) }) : erase(2))
+  node.fault = (_verb, { id }) => {
+    const found = [...cluster.topic('slf').messages]
+    if (when === 'before') tell()
+    for (const message of found) session.data('slf', message)
+    if (when === 'behind') tell()
+    session.send({ pres: del('usrBen', 1) })
+    const params = { found: topic === 'me' ? { slf: [2, 1] } : [2, 1] }
+    session.ctrl(id, 208, 'delivered', { topic, params })
+    return 'silent'
+  }
+  const { messages } = await (topic === 'me' ? client.searchAll('o') : client.search(topic, 'o'))
+  expect(messages.map(({ seq }) => seq)).toEqual([1])
+})
+
 test('a list forgets what was deleted unheard while its first page was under way', async () => {
   for (const text of ['one', 'two']) cluster.publish('slf', 'usrBen', text)
   node.fault = (verb, { id, what }) => {
