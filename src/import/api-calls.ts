@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import { Agent, request as plainRequest } from 'node:http'
 import type { IncomingMessage } from 'node:http'
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
@@ -31,6 +31,11 @@ export interface ApiBody {
   readonly key?: string
   /** Opened for each attempt. */
   readonly file?: { readonly type: string; open(): Promise<Readable> }
+}
+
+/** For a change that a later call may undo. Without a key, an attempt that was given up could come behind that one, and count. */
+export function onlyOnce(json?: object): ApiBody {
+  return { key: randomUUID(), ...(json && { json }) }
 }
 
 /** The cluster has refused a call, and would refuse it again. */

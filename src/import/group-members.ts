@@ -1,4 +1,4 @@
-import { ApiRefused, isLocalRefusal } from './api-calls.ts'
+import { ApiRefused, isLocalRefusal, onlyOnce } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
 
 /** Who cannot come in loses what they wrote, and no later run could add it. So the import ends. */
@@ -38,7 +38,7 @@ export class GroupMembers {
 
   async #put(uid: string, rights: string | undefined): Promise<ApiRefused | undefined> {
     try {
-      await this.#calls.call('PUT', `${this.#path}/${uid}`, { json: { rights } })
+      await this.#calls.call('PUT', `${this.#path}/${uid}`, onlyOnce({ rights }))
       return undefined
     } catch (error) {
       if (isLocalRefusal(error)) return error
@@ -49,7 +49,7 @@ export class GroupMembers {
   /** Who has blocked the group cannot be removed, and could come back. They lose their rights. */
   async remove(uid: string): Promise<void> {
     try {
-      await this.#calls.call('DELETE', `${this.#path}/${uid}`)
+      await this.#calls.call('DELETE', `${this.#path}/${uid}`, onlyOnce())
     } catch (error) {
       if (!isLocalRefusal(error) || (await this.#put(uid, 'N')) !== undefined) throw error
     }

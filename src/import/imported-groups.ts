@@ -1,5 +1,5 @@
 import { onlyAdmins } from '../chat/writers.ts'
-import { isLocalRefusal } from './api-calls.ts'
+import { isLocalRefusal, onlyOnce } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
 import type { Archive, Chat, OldPerson } from './archive.ts'
 import { GroupMembers, Guests } from './group-members.ts'
@@ -213,14 +213,14 @@ export class ImportedGroups {
   /** Nobody writes there any more. */
   async close({ id }: Chat, topic: string): Promise<void> {
     await this.#deps.progress.knowClosed(id, true)
-    await this.#deps.calls.call('PUT', `/v1/groups/${topic}/writers`, { json: { who: onlyAdmins } })
+    await this.#deps.calls.call('PUT', `/v1/groups/${topic}/writers`, onlyOnce({ who: onlyAdmins }))
   }
 
   /** Undoes `close`, but not what an admin has done here. */
   async reopen({ id }: Chat, topic: string): Promise<void> {
     const { calls, progress } = this.#deps
     if (!(await progress.isClosed(id))) return
-    await calls.call('PUT', `/v1/groups/${topic}/writers`, { json: { who: 'all' } })
+    await calls.call('PUT', `/v1/groups/${topic}/writers`, onlyOnce({ who: 'all' }))
     await progress.knowClosed(id, false)
   }
 }

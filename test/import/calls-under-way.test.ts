@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { ApiCalls } from '../../src/import/api-calls.ts'
 import { ImportProgress } from '../../src/import/import-progress.ts'
@@ -118,4 +119,32 @@ test('with the same logins, who has taken the name of somebody under way does no
     options,
   )
   expect(here['U1']).not.toBe(here['U2'])
+})
+
+test('attempts that come late leave no former member in a group, and open no archived one', async () => {
+  const [owner, member, former] = ['lateowner', 'latemember', 'lateformer']
+  const files = (...messages: object[]) => ({
+    'users.json': people(owner, member, former),
+    'channels.json': [
+      { id: 'late', name: 'late', creator: owner, members: [owner, member], is_archived: true },
+    ],
+    'late/2021-01-01.json': messages,
+  })
+  await bring('late', files(say(1, owner)))
+  // The first attempt of each comes when the last change of the run is done.
+  const late = (calls: ApiCalls) => {
+    const attempts: (() => Promise<unknown>)[] = []
+    const call: ApiCalls['call'] = async (method, path, body) => {
+      const answer = await calls.call<never>(method, path, body)
+      if (method === 'PUT') attempts.unshift(() => calls.call(method, path, body))
+      if (isDeepStrictEqual(body?.json, { who: 'admins' })) for (const it of attempts) await it()
+      return answer
+    }
+    return { call }
+  }
+  const here = await bring('late', files(say(1, owner), say(2, former)), {}, late)
+  const { body } = await api.get(`/v1/groups/${here['late']}`)
+  expect.soft(body.members.toSorted()).toEqual([here[owner], here[member]].toSorted())
+  const message = { from: here[member], content: 'hello' }
+  expect((await api.post(`/v1/topics/${here['late']}/messages`, message)).status).toBe(403)
 })
