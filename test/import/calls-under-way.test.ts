@@ -121,29 +121,30 @@ test('with the same logins, who has taken the name of somebody under way does no
   expect(here['U1']).not.toBe(here['U2'])
 })
 
-test('attempts that come late leave no former member in a group, and open no archived one', async () => {
+test('attempts that come late lose no message, keep no former member, and open no archived group', async () => {
   const [owner, member, former] = ['lateowner', 'latemember', 'lateformer']
-  const files = (...messages: object[]) => ({
+  const files = (members: string[], ...messages: object[]) => ({
     'users.json': people(owner, member, former),
-    'channels.json': [
-      { id: 'late', name: 'late', creator: owner, members: [owner, member], is_archived: true },
-    ],
+    'channels.json': [{ id: 'late', name: 'late', creator: owner, members, is_archived: true }],
     'late/2021-01-01.json': messages,
   })
-  await bring('late', files(say(1, owner)))
-  // The first attempt of each comes when the last change of the run is done.
+  await bring('late', files([owner, member, former], say(1, owner)))
+  // A removal comes once more before the next message, and the other changes behind the last one.
   const late = (calls: ApiCalls) => {
-    const attempts: (() => Promise<unknown>)[] = []
+    const attempts: Record<string, (() => Promise<unknown>)[]> = { PUT: [], DELETE: [] }
     const call: ApiCalls['call'] = async (method, path, body) => {
+      if (method === 'POST') for (const it of attempts['DELETE']!) await it()
       const answer = await calls.call<never>(method, path, body)
-      if (method === 'PUT') attempts.unshift(() => calls.call(method, path, body))
-      if (isDeepStrictEqual(body?.json, { who: 'admins' })) for (const it of attempts) await it()
+      attempts[method]?.unshift(() => calls.call(method, path, body))
+      if (isDeepStrictEqual(body?.json, { who: 'admins' }))
+        for (const it of attempts['PUT']!) await it()
       return answer
     }
     return { call }
   }
-  const here = await bring('late', files(say(1, owner), say(2, former)), {}, late)
+  const here = await bring('late', files([owner, member], say(1, owner), say(2, former)), {}, late)
   const { body } = await api.get(`/v1/groups/${here['late']}`)
+  expect.soft(body.last).toBe(2)
   expect.soft(body.members.toSorted()).toEqual([here[owner], here[member]].toSorted())
   const message = { from: here[member], content: 'hello' }
   expect((await api.post(`/v1/topics/${here['late']}/messages`, message)).status).toBe(403)

@@ -53,7 +53,7 @@ class Cluster {
       const isBroken = this.dice.chance(this.brokenPercent)
       if (isBroken) this.world.time.after(this.dice.pick([0, 100]), lose)
       // A request may lie in a proxy, or before a node that stands still.
-      void this.pause(this.dice.pick(isBroken ? [0, 0, 300, 1_000] : [0]))
+      void this.pause(this.dice.pick(isBroken ? [0, 150, 300, 1_000] : [0, 0, 40]))
         .then(() => (node.isDead ? null : this.#apis.call(node.index, line, json, header)))
         .then(
           (it) => isBroken || resolve(it instanceof JsonText ? JSON.parse(it.text) : it),
