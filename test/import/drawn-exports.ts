@@ -4,7 +4,7 @@ import type { Dice } from '../topic/chaos-time.ts'
 
 /** Two exports of one system. */
 export interface Exports {
-  /** It lacks the last messages, and Dan is still in the groups. */
+  /** It lacks the last messages. Eve is still active, and she and Dan are in the groups, and may own them. */
   readonly earlier: Archive
   readonly later: Archive
 }
@@ -35,9 +35,13 @@ export function drawExports(dice: Dice, word: string): Exports {
     done: () => 0,
     close: async () => {},
   })
-  const withDan = (chat: Chat): Chat =>
-    chat.kind === 'two' ? chat : { ...chat, members: [...chat.members, dan] }
-  return { earlier: archive(chats.map(withDan), 2), later: archive(chats, Infinity) }
+  const before = (chat: Chat): Chat =>
+    chat.kind === 'two'
+      ? chat
+      : { ...chat, members: [...chat.members, dan, eve], owner: dice.pick([ann, dan, eve]) }
+  const active = people.map((person) => ({ ...person, isActive: true }))
+  const earlier = { ...archive(chats.map(before), 2), people: active }
+  return { earlier, later: archive(chats, Infinity) }
 }
 
 /** Some have the time of the one before, and some answer the first. */

@@ -192,7 +192,7 @@ class Import {
     this.#run = new Run(this.#cluster, archive, this.#folder)
   }
 
-  /** The owner of a group writes there. */
+  /** Its last owner writes in a group. */
   async #write(): Promise<void> {
     const { id, owner = '' } = this.#cluster.dice.pick(this.#exports.later.chats.slice(0, 2))
     const { topic } = await this.#progress.chat(id)
@@ -237,6 +237,10 @@ class Import {
         ...listed.slice(0, old.length).filter((it) => !this.#known.messages.includes(it)),
       )
       lacking += all.length - old.length
+    }
+    for (const [id, { uid, password }] of await this.#progress.people()) {
+      const isOut = id.startsWith('eve') && password !== undefined
+      compare(id, (await cluster.read(`/v1/users/${uid}`)).state, isOut ? 'susp' : 'ok')
     }
     const { done: _, leftOut, ...counts } = report
     const left = [...leftOut].map(([why, count]) => (why.startsWith('messages') ? count : NaN))
