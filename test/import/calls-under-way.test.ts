@@ -145,7 +145,7 @@ test('attempts that come late lose no message, keep no former member, and open n
   const here = await bring('late', files([owner, member], say(1, owner), say(2, former)), {}, late)
   const { body } = await api.get(`/v1/groups/${here['late']}`)
   expect.soft(body.last).toBe(2)
-  expect.soft(body.members.toSorted()).toEqual([here[owner], here[member]].toSorted())
+  expect.soft(new Set(body.members)).toEqual(new Set([here[owner], here[member]]))
   const message = { from: here[member], content: 'hello' }
   expect((await api.post(`/v1/topics/${here['late']}/messages`, message)).status).toBe(403)
 })

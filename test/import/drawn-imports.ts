@@ -244,7 +244,7 @@ class Import {
     }
     const { done: _, leftOut, ...counts } = report
     const left = [...leftOut].map(([why, count]) => (why.startsWith('messages') ? count : NaN))
-    compare(`left out (${[...leftOut.keys()]})`, sum(left), lacking)
+    compare(`left out (${[...leftOut.keys()].join()})`, sum(left), lacking)
     compare('the summary', counts, {
       people: later.people.length - this.#known.people,
       chats: later.chats.length,

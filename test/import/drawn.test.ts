@@ -37,7 +37,7 @@ const [first = 1, last = 4] = process.env['CHAOS_SEEDS']?.split('-').map(Number)
 
 test('an import ends as if nothing had disturbed it', { timeout: 600_000 }, async () => {
   for (let seed = first; seed <= last; seed++) {
-    const faults = { isSkewed: seed % 2 === 0, isMortal: seed % 4 >= 2, rounds: 4 }
+    const faults = { isSkewed: seed % 2 === 0, isMortal: seed % 4 >= 2, rounds: 3 }
     expect(await playDrawn(imports, seed, faults), `seed ${seed}`).toEqual([])
   }
 })

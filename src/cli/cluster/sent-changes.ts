@@ -5,3 +5,9 @@ export const sentChanges = {
   /** They may have arrived, and nobody has said what became of them. */
   inDoubt: 0,
 }
+
+/** For a change without a key. `isInDoubt`: an earlier attempt may have done what the answer calls done already. */
+export async function withDoubt<T>(change: () => Promise<T>): Promise<T & { isInDoubt: boolean }> {
+  const { inDoubt } = sentChanges
+  return { ...(await change()), isInDoubt: sentChanges.inDoubt > inDoubt }
+}

@@ -6,10 +6,11 @@ import { filePath, parseFileName } from '../../ids/file-id.ts'
 import type { FileId } from '../../ids/file-id.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
+import { withDoubt } from '../cluster/sent-changes.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { printJson, printList, say } from '../output.ts'
 import { firstFaults, sizeText } from './backup-texts.ts'
-import { askPeople, changePeople, jsonOption } from './people-call.ts'
+import { askPeople, jsonOption } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 
 /** All that a user uploads or has uploaded, and the cluster still keeps. Adds to `unreadable` the files that may be anybody's. */
@@ -84,8 +85,8 @@ const deleteCommand: CommandModule<object, PeopleArguments & { name: string; yes
     if (yes !== true) {
       throw new CommandFailed('usage', `this cannot be undone. If you mean ${file}, add --yes`)
     }
-    const done = await changePeople<DeletedFile>(where, (admin) =>
-      admin.people('DELETE', ['files', file]),
+    const done = await withDoubt(() =>
+      askPeople<DeletedFile>(where, (admin) => admin.people('DELETE', ['files', file])),
     )
     const [uid, changed] = [done.uid, done.changed || done.isInDoubt]
     if (json) return printJson({ deleted: file, uploader: uid, changed })

@@ -24,16 +24,6 @@ export function askPeople<T>(
   return new ClusterChange(findCluster(where), silent).ask(request)
 }
 
-/** For a change without a key. `isInDoubt`: an earlier attempt may have done what the answer calls done already. */
-export async function changePeople<T>(
-  where: Whereabouts,
-  request: (admin: AdminClient) => Promise<T>,
-): Promise<T & { readonly isInDoubt: boolean }> {
-  const { inDoubt } = sentChanges
-  const answer = await askPeople(where, request)
-  return { ...answer, isInDoubt: sentChanges.inDoubt > inDoubt }
-}
-
 /**
  * Gives an account a new password. All attempts carry the same, so one that arrives late sets it once more. Nodes up to 0.4.0 know
  * no PUT. They get a POST and make the password themselves, so only with them may a late attempt set another. Throws CommandFailed.

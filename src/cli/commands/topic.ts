@@ -9,10 +9,11 @@ import { AdminRefused } from '../cluster/admin-client.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
+import { withDoubt } from '../cluster/sent-changes.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { harmlessJson } from '../harmless.ts'
 import { print, printJson, printList, printTable, ProgressLine, say } from '../output.ts'
-import { askPeople, changePeople, jsonOption, lastingName, lookAt } from './people-call.ts'
+import { askPeople, jsonOption, lastingName, lookAt } from './people-call.ts'
 import { removeTraces, removeWritten } from './remove-written.ts'
 import { day, findAll } from './users.ts'
 import { pagesOfGroups } from './written-in.ts'
@@ -215,7 +216,7 @@ async function discardRestore(name: string, json: boolean, where: Whereabouts): 
   const line = new ProgressLine()
   let [discarded, mayBeMore] = [0, false]
   for (let isDone = false; !isDone;) {
-    const done = await changePeople(where, step)
+    const done = await withDoubt(() => askPeople(where, step))
     mayBeMore ||= done.isInDoubt
     discarded += done.messages
     isDone = done.isDone
