@@ -205,7 +205,8 @@ test('an import that ends anywhere goes on, and nothing is there twice or missin
     let isDead = false
     return {
       async call(method, path, body) {
-        const call = `${method} ${path} ${JSON.stringify(body)}`
+        // Changes of members and writers have a new key in each run.
+        const call = `${method} ${path} ${JSON.stringify(method === 'POST' ? body : body?.json)}`
         const times = seen.get(call) ?? 0
         if (!isDead) seen.set(call, times + 1)
         const isLast = !isDead && times < 2
