@@ -124,7 +124,6 @@ export class Interests {
           done()
         },
       }
-      this.#topics.find(name, partition.id)?.doubts(uid)
       partition.ask(name, { kind: 'row', uid, visitsAs }, sink)
     }
     if (users.size === 0) this.#post(from, [topicKinds.interested, call, partition.term, 0, []])

@@ -54,8 +54,8 @@ export class OnlineNotices implements Audience {
   #inheriting: Cancel | null = null
   /** Members who have no P here. Of a group only those who are here: any number may have left it. */
   #muted: Set<UserId> | null = null
-  /** In a chat of two: users who are here by the word of a node, and whose rights the rules have yet to tell. Null: none. */
-  #unchecked: Set<UserId> | null = null
+  /** Whose rights the rules have told, in a chat of two. Until then nothing must announce a user: they may have blocked the other one. */
+  #checked: UserId | 'both' | null = null
   /** The program of each user that others were last told. Null: of none. */
   #agents: SmallMap<UserId, string> | null = null
   /** So many members have the group open that nobody is told who. */
@@ -160,15 +160,9 @@ export class OnlineNotices implements Audience {
     this.#topic.publish([{ kind: 'present', uids, ...(isEarly && { isEarly }) }])
   }
 
-  /** In a chat of two the user may have blocked the other one. Until `learn`, no other event or timer must announce them. */
-  doubt(uid: UserId): void {
-    if (this.#kind === 'p2p' && !this.#announcer.isAnnounced(uid))
-      (this.#unchecked ??= new Set()).add(uid)
-  }
-
   /** Takes note of a member's rights. Returns true if the member became visible or hidden by that. */
   learn(uid: UserId, mode: number): boolean {
-    if (this.#unchecked?.delete(uid) === true && this.#unchecked.size === 0) this.#unchecked = null
+    if (this.#kind === 'p2p') this.#checked = (this.#checked ?? uid) === uid ? uid : 'both'
     if (this.#kind === 'grp' && !this.#presence.isHere(uid)) return false
     const isMuted = !isSeeing(mode)
     if (isMuted === (this.#muted?.has(uid) === true)) return false
@@ -229,7 +223,7 @@ export class OnlineNotices implements Audience {
     const presence = this.#presence
     if (subject === 'topic') return this.#kind === 'grp' && presence.attachedMembers > 0
     if (this.#kind === 'grp') return !this.#isCrowd && presence.isAttachedMember(subject)
-    if (this.#unchecked?.has(subject) === true) return false
+    if (this.#checked !== 'both' && this.#checked !== subject) return false
     return presence.agentOf(subject) !== undefined && this.#muted?.has(subject) !== true
   }
 

@@ -281,11 +281,6 @@ export class OwnerTopic {
     this.#notices.repeat()
   }
 
-  /** The rules are asked for the rights of a user who listens on some node. */
-  doubts(uid: UserId): void {
-    this.#notices.doubt(uid)
-  }
-
   /** The rules have told the rights of a user who listens on some node. */
   knows(uid: UserId, mode: number, reader: boolean): void {
     this.presence.reads(uid, reader)

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import { Scene } from '../conformance/topic.ts'
 import { LateLinks } from './late-links.ts'
@@ -66,4 +66,31 @@ test('nor is a reader of a channel', async () => {
   laptop.gone()
   await world.settle(longerThanGraceMs)
   expect(owner.pres('on').filter(({ topic }) => topic === channel)).toEqual([])
+})
+
+test('who came in the background is announced, though a busy owner refused another device that is gone', async () => {
+  const scene = await Scene.make(spread, 2)
+  const { world } = scene
+  const { a, b, chat, onMe } = await scene.chatWithNews()
+  onMe.gone()
+  await a.me()
+  await world.settle(longerThanGraceMs)
+  a.got.length = 0
+  const [phone, laptop] = [new Client(world, 2, b.uid, 'at2'), new Client(world, 3, b.uid, 'at3')]
+  phone.isBackground = true
+  await phone.me()
+
+  const partition = world.node(1).partition(world.groupOf(chat).id)
+  const ask = partition.ask.bind(partition)
+  const busy = vi.spyOn(partition, 'ask').mockImplementation((name, it, sink) => {
+    if (name === chat) sink.refused('queue-full')
+    else ask(name, it, sink)
+  })
+  laptop.send(meTopic(b.uid), { kind: 'sub' })
+  await world.settle()
+  laptop.gone()
+  await world.settle()
+  busy.mockRestore()
+  await world.settle(10_000)
+  expect(a.pres('on').filter(({ src }) => src === b.uid)).toHaveLength(1)
 })
