@@ -131,7 +131,7 @@ export const errors = {
     ctrl: 422,
     text: 'file quota exceeded',
     ...final,
-    says: 'the files of this user (`file-quota-per-user`), or of the whole cluster (`file-quota`), would take more than they may; delete some first. Without a login: too many avatars of new accounts have come; sign up without one, and set it afterwards',
+    says: 'the files of this user (`file-quota-per-user`), or of the whole cluster (`file-quota`), would take more than they may, or the user has too many: one for each 4 KiB of the quota; delete some first. Without a login: too many avatars of new accounts have come; sign up without one, and set it afterwards',
   },
   'key-of-another-request': {
     ctrl: 422,
