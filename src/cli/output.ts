@@ -23,8 +23,27 @@ export function printNeeded(line: string): void {
 }
 
 /** Like print, for very many lines: waits until whoever reads them has taken what is there. */
-export async function printOneOfMany(line: string): Promise<void> {
-  if (!process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain')
+export function printOneOfMany(line: string): Promise<void> {
+  return printPart(`${line}\n`)
+}
+
+async function printPart(text: string): Promise<void> {
+  if (!process.stdout.write(text)) await once(process.stdout, 'drain')
+}
+
+/** One JSON value, `{[name]: […]}`, of more items than memory may hold. If a page fails, the value stays cut off. No page may be empty. */
+export async function printJsonPages(
+  name: string,
+  pages: AsyncIterable<readonly unknown[]>,
+): Promise<void> {
+  isAllNeeded = true
+  let isFirst = true
+  for await (const page of pages) {
+    await printPart(`${isFirst ? `{"${name}":[` : ','}${harmlessJson(page).slice(1, -1)}`)
+    isFirst = false
+  }
+  if (isFirst) printJson({ [name]: [] })
+  else print(']}')
 }
 
 /** Shows progress and remarks. They go to stderr, so that stdout has only results. */

@@ -155,13 +155,12 @@ function nameOf(one: AdminLists[keyof AdminLists]): string {
 
 /**
  * True if a text is part of the id, login, external id or name of a user, or of the id or name of a group. A whole id is not looked
- * for in names: whoever is reported could hide among thousands of groups that are called so.
+ * for inside of these: whoever is reported could hide among thousands of groups or accounts that are called so.
  */
 export function hasText(one: FoundAccount | FoundGroup, text: string): boolean {
   const login = 'uid' in one ? [one.login, one.externalId ?? ''] : []
   const id = /^(usr|grp|chn)/.test(text) ? parseTopicName(text.replace(/^chn/, 'grp')) : null
-  const wanted = (id ?? text).toLowerCase()
-  return [nameOf(one), id === null ? one.name : '', ...login].some((it) =>
-    it.toLowerCase().includes(wanted),
-  )
+  if (id !== null) return nameOf(one) === id || login.includes(text)
+  const wanted = text.toLowerCase()
+  return [nameOf(one), one.name, ...login].some((it) => it.toLowerCase().includes(wanted))
 }

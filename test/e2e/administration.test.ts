@@ -139,6 +139,7 @@ test('reports reach the operator', async () => {
   const { reports } = await run('admin', 'reports')
   expect(reports.slice(0, 2)).toMatchObject([{ seq: 1, content: { report: group } }, { seq: 2 }])
   expect(reports).toHaveLength(105)
+  expect((await cluster.flotilla('admin', 'reports', '--json')).out).toMatch(/^.+\n$/)
   const { out } = await cluster.flotilla('admin', 'reports')
   expect(out).toContain(`  report: ${group}\n`)
   expect(out.trimEnd().split('\n')).toHaveLength(1 + 105)

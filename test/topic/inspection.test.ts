@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { FoundGroup } from '../../src/chat/admin-views.ts'
+import type { FoundAccount, FoundGroup } from '../../src/chat/admin-views.ts'
 import { hasText } from '../../src/edge/inspection.ts'
 import { grpTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
@@ -98,4 +98,6 @@ test('a search for a whole id finds nobody who has taken it as a name', () => {
   expect([found(reported), found(uid)]).toEqual([['Lunch'], []])
   expect(found(reported.replace('grp', 'chn'))).toEqual(['Lunch'])
   expect([found('lun'), found(uid.slice(0, 8))]).toEqual([['Lunch'], [uid]])
+  const user = (login: string) => ({ uid: userIdFromHalves(1, 2), name: '', login }) as FoundAccount
+  expect([uid, `${uid}2`].map((login) => hasText(user(login), uid))).toEqual([true, false])
 })

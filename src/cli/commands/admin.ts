@@ -5,8 +5,15 @@ import { reportText } from '../../admin/report-text.ts'
 import type { AuditEntry } from '../../chat/audit.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
-import { harmlessJson } from '../harmless.ts'
-import { print, printJson, printList, printNeeded, printOneOfMany, say, table } from '../output.ts'
+import {
+  print,
+  printJson,
+  printJsonPages,
+  printList,
+  printOneOfMany,
+  say,
+  table,
+} from '../output.ts'
 import { askForPassword, askPeople, jsonOption } from './people-call.ts'
 import { showPassword, userCommand } from './users.ts'
 import type { PeopleArguments } from './people-call.ts'
@@ -74,7 +81,7 @@ const reportsCommand: CommandModule<object, PeopleArguments & { since: number }>
       .option('json', jsonOption) as never,
   handler: async ({ since, json, ...where }) => {
     const pages = reportPages(where, since)
-    if (json) return printReportsAsJson(pages)
+    if (json) return printJsonPages('reports', pages)
     let isFirst = true
     for await (const page of pages) {
       const rows = page.map(({ seq, ts, from, content }) => [
@@ -103,18 +110,6 @@ async function* reportPages(where: Omit<PeopleArguments, 'json'>, since: number)
     if (page.messages.length > 0) yield page.messages
     next = page.next
   }
-}
-
-/** One value, `{reports}`, with a line for each page. */
-async function printReportsAsJson(pages: ReportPages): Promise<void> {
-  let isFirst = true
-  for await (const page of pages) {
-    if (isFirst) printNeeded('{"reports":[')
-    await printOneOfMany(`${isFirst ? '' : ','}${harmlessJson(page).slice(1, -1)}`)
-    isFirst = false
-  }
-  if (isFirst) printJson({ reports: [] })
-  else print(']}')
 }
 
 function time(ms: number): string {
