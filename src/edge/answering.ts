@@ -198,7 +198,7 @@ export class Answering {
     })
     const topics = items.map(({ topic }) => topic)
     const deletedFromNow = (topic: TopicName) =>
-      proxies.get(topic)?.sessions.get(subscriber.sid)?.deletedFromNow()
+      proxies.get(topic)?.sessions.get(subscriber.sid)?.deletedFromNow(topic)
     yield* searchTopics(search, uid, topics, deletedFromNow)
   }
 

@@ -4,7 +4,7 @@ import type { DataEvent, TopicEvent } from '../chat/event.ts'
 import type { Timers } from '../ports.ts'
 import { isDeletion } from './backlog.ts'
 import { largeBytes } from './large-events.ts'
-import { HeardDeletions } from './heard-deletions.ts'
+import { deletedFromNow } from './heard-deletions.ts'
 import type { IsDeleted } from './heard-deletions.ts'
 import { HeldNews } from './held-news.ts'
 import type { KnownReader } from './member-rights.ts'
@@ -62,8 +62,6 @@ export class Attachment implements Reader, KnownReader {
   #echoesBefore = 0
   /** Null until the session asks for a change: in this topic, or on `me` in any. */
   ownNews: OwnNews | null = null
-  /** Null until the session asks for a page. */
-  deletions: HeardDeletions | null = null
   /**
    * Counts how often the session has entered the topic. An answer to a request of an earlier stay
    * is ignored.
@@ -123,9 +121,8 @@ export class Attachment implements Reader, KnownReader {
   }
 
   /** A page is asked for. The result says which of its messages must not be sent any more. */
-  deletedFromNow(): IsDeleted {
-    this.deletions ??= new HeardDeletions()
-    return this.deletions.fromNow()
+  deletedFromNow(topic: TopicName): IsDeleted {
+    return deletedFromNow(this.subscriber, topic)
   }
 
   /** Keeps an event for later. Returns false if the session is live and must get the event now. */

@@ -17,6 +17,7 @@ import type { Speaker } from './lost-signals.ts'
 import { MessageRun } from './server-message.ts'
 import type { ServerMessage } from './server-message.ts'
 import type { MemberRights } from './member-rights.ts'
+import { noteDeletion } from './heard-deletions.ts'
 import { infoKey, presKey } from './news-key.ts'
 import { dataMessage, infoMessage, presMessage } from './render.ts'
 import type { Reader } from './render.ts'
@@ -135,7 +136,7 @@ export class FanOut {
   #noteDeletion({ clear = 0, onlyUser: only }: PresEvent, ranges: readonly SeqRange[]): void {
     const sessions = only === undefined ? this.#sessions.values() : this.#sessions.ofUser(only)
     for (const attachment of sessions) {
-      attachment.deletions?.add(ranges)
+      noteDeletion(attachment.subscriber, this.#name, ranges)
       attachment.heardOf(clear)
     }
   }

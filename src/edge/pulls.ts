@@ -181,7 +181,7 @@ export class Pulls {
     const high = Math.min(low + pull.size, topic.reached + 1)
     line.isAsking = true
     this.#asking++
-    const isDeleted = attachment.deletedFromNow()
+    const isDeleted = attachment.deletedFromNow(topic.name)
     const { clock } = this.#deps
     const began = clock.monotonic()
     const wanted = { low, high, maxBytes: tooLargeTimes * pull.bytes }

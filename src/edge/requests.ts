@@ -161,7 +161,7 @@ export class Requests {
   /** Undefined if the request brings no messages. */
   #deletedFromNow({ sid }: Subscriber, { topic, command }: TopicRequest): IsDeleted | undefined {
     if (command.kind !== 'get' && command.kind !== 'sub') return undefined
-    return this.#proxies.get(topic)?.sessions.get(sid)?.deletedFromNow()
+    return this.#proxies.get(topic)?.sessions.get(sid)?.deletedFromNow(topic)
   }
 
   #unanswered(
