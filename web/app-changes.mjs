@@ -59,6 +59,9 @@ const againChange = [
 const unlessReady = 'this.state.ready||'
 const readyChange = [unlessReady, `${unlessReady}flotilla.app&&!this.tinode.isAuthenticated()||`]
 
+/** A message that attaches its chat went behind those that were written meanwhile: `[of the app, ours]`. */
+const firstChange = ['s._sending||s.seq==t.seq||', 's._sending||s==t&&(a.length>1||n?.webrtc)||']
+
 /** "Retry" made another message of the content alone: `[of the app, ours]`. */
 const retryChange = [
   'if(!s||!s.flushMessage(e.seq))return;const i=s.createMessage(e.content,!1);',
@@ -371,7 +374,7 @@ export function changedScript(file, original, version) {
     for (const change of [unprovedChange, noTokenChange, guessChange, otherGuessChange])
       text = replaced(text, ...change)
     for (const change of cropChanges) text = replaced(text, ...change)
-    text = replaced(text, ...readyChange)
+    for (const change of [readyChange, firstChange]) text = replaced(text, ...change)
     text = replaced(text, ...forwardChange)
     text = replaced(text, ...alertChange)
     text = replaced(text, ...elementChange)

@@ -83,6 +83,19 @@
     if (!chat._new && chat.acs.isJoiner()) resume(chat)
   }
 
+  /** The user may read a chat again. Nobody tells what has happened there meanwhile. @param {any} tinode @param {any} pres */
+  const catchUp = (tinode, { topic, what, src, tgt, dacs }) => {
+    const isOwn = topic === 'me' ? !tgt : !src || tinode.isMe(src)
+    const chat = what === 'acs' && isOwn && tinode.cacheGetTopic(topic === 'me' ? src : topic)
+    const givesReading = [dacs?.want, dacs?.given].some((mode) => /^[^-]*R/.test(mode ?? ''))
+    if (!chat || !givesReading || !hasBegun(chat) || !chat.acs.isReader()) return
+    const me = tinode.getMeTopic()
+    void me.getMeta(me.startMetaQuery().withOneSub(undefined, chat.name).build())
+    if (!chat.isSubscribed()) return
+    void chat.getMeta(chat.startMetaQuery().withLaterData(24).withLaterDel().build())
+    flotilla.reacting.askAnew(tinode, chat.name)
+  }
+
   /** Chats that the user ends on this page. Of others that end the page tells them. @type {WeakSet<object>} */
   const givenUp = new WeakSet()
   /** @param {string} name @param {boolean} [forGood] */
@@ -99,6 +112,7 @@
   /** @param {any} tinode @param {any} me */
   const watch = (tinode, me) => {
     const { _routePres, _processMetaSubs } = me
+    tinode.onPresMessage = (/** @type {any} */ pres) => catchUp(tinode, pres)
     me._routePres = (/** @type {any} */ pres) => {
       const chat = tinode.cacheGetTopic(pres.src)
       const wasBanned = chat && pres.what === 'acs' && !chat._new && !chat.acs.isJoiner('given')

@@ -33,6 +33,9 @@
    */
   const stored = new Map()
 
+  /** Keys that this page has made. It also sends those of other tabs, which go on from there themselves. @type {WeakSet<Key>} */
+  const own = new WeakSet()
+
   /** @returns {Key} */
   const newProducer = () => {
     const [random = 0] = crypto.getRandomValues(new Uint32Array(1))
@@ -44,7 +47,9 @@
   const nextKey = (topic) => {
     const last = stored.get(topic)
     stored.delete(topic)
-    return last === undefined ? newProducer() : { producer: last.producer, n: last.n + 1 }
+    const key = last === undefined ? newProducer() : { producer: last.producer, n: last.n + 1 }
+    own.add(key)
+    return key
   }
 
   /** @param {any[]} args */
@@ -121,7 +126,7 @@
       if (isFirst) keep(tinode, message)
       try {
         const answer = await publishMessage.call(tinode, message, ...args)
-        stored.set(message.topic, key)
+        if (own.has(key)) stored.set(message.topic, key)
         return answer
       } catch (/** @type {any} */ error) {
         // The clock was wrong when the key was made, or the server has forgotten its producer: nothing is stored.
@@ -146,15 +151,24 @@
     }
   }
 
+  /**
+   * Of messages that are under way or stored. The app may send one twice at once. The SDK would take both attempts for one, and never
+   * end the first: its round would hold up all later messages. @type {WeakMap<Message, Promise<unknown>>}
+   */
+  const ends = new WeakMap()
+
   /** @param {Message} message @param {any[]} args */
   Tinode.prototype.publishMessage = function (message, ...args) {
     if (message._key === undefined) return publishMessage.call(this, message, ...args)
+    if (ends.has(message)) return ends.get(message)
     const round = roundFor(message)
     round.open++
     const end = sendOnce(this, message, args, round).finally(() => {
       if (--round.open === 0 && rounds.get(message.topic) === round) rounds.delete(message.topic)
     })
     round.ends.push(end)
+    ends.set(message, end)
+    end.catch(() => ends.delete(message))
     return end
   }
 

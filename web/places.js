@@ -277,7 +277,7 @@
     topic.getMeta(query).catch((/** @type {Error} */ { message }) => {
       chat.setState({ fetchingMessages: false })
       chat.props.onError(message, 'err')
-      setTimeout(() => asked.delete(gap.next), againMs)
+      setTimeout(() => asked.delete(gap.next) && chat.forceUpdate(), againMs)
     })
   }
 
@@ -286,7 +286,7 @@
     const { state, props, messagesScroller } = chat
     if (place !== null || state.fetchingMessages || !state.topic || !messagesScroller) return
     const topic = props.tinode.getTopic(state.topic)
-    if (!topic?.isSubscribed()) return
+    if (!topic?.isSubscribed() || state.isReader === false) return
     fillGap(chat, topic)
     const pins = pinsOf(topic).filter((seq) => topic.findMessage(seq))
     if (pins.length > 0)

@@ -5,8 +5,13 @@
   'use strict'
   /**
    * @typedef {{ val: string, count: number, users?: string[] }} Reacted
-   * @typedef {{ seqs: Map<number, readonly Reacted[]>, isFresh: Set<number>, asked: Set<number> }} Chat
    * @typedef {{ topic: string, seq: number, tinode: any }} Place
+   */
+  /**
+   * `asked`: by message, the question whose answer counts. `changed`: messages to which somebody has reacted since the chat was attached.
+   * `last`: the number of the latest reaction of which the page has heard.
+   * @typedef {{ seqs: Map<number, readonly Reacted[]>, isFresh: Set<number>, asked: Map<number, object>, changed: Set<number>,
+   *   last: number }} Chat
    */
   const { flotilla, React, tinode: sdk } = /** @type {any} */ (window)
   const { nothing, changed, choices, questions, people } = flotilla.reacted
@@ -19,6 +24,8 @@
   const pauseMs = 50
   /** In channels all readers ask again when somebody has reacted, each at another time up to this one, ms. */
   const spreadMs = 5_000
+  /** Pause before a question that was refused for the moment is asked again, ms. */
+  const againMs = 3_000
 
   /** What is known of each chat. @type {Map<string, Chat>} */
   const chats = new Map()
@@ -27,9 +34,9 @@
 
   /** @param {string} name @returns {Chat} */
   const chatOf = (name) => {
-    const chat = chats.get(name) ?? { seqs: new Map(), isFresh: new Set(), asked: new Set() }
-    chats.set(name, chat)
-    return chat
+    if (!chats.has(name))
+      chats.set(name, { seqs: new Map(), isFresh: new Set(), asked: new Map(), changed: new Set(), last: 0 })
+    return /** @type {Chat} */ (chats.get(name))
   }
   /** @param {string} topic @param {number} [seq] */
   const redraw = (topic, seq) => {
@@ -54,14 +61,15 @@
     const seqs = [...drawn].filter((it) => it.props.topic === topic).map((it) => it.props.seq)
     for (const ranges of questions(seqs.filter(isOpen))) {
       const these = seqs.filter((seq) => ranges.some(({ low, hi }) => seq >= low && seq < hi))
-      for (const seq of these) asked.add(seq)
+      for (const seq of these) asked.set(seq, ranges)
       try {
         const { react = [] } = await tinode.getMeta(topic, { what: 'react', react: { ranges } })
         const found = new Map(react.map((/** @type {any} */ it) => [it.seq, it.reacts]))
         // Of the others somebody has told meanwhile.
-        for (const seq of these) if (asked.has(seq)) learn(topic, seq, found.get(seq) ?? [])
-      } catch {
-        for (const seq of these) asked.delete(seq) // the connection is gone; it is asked again with the next one
+        for (const seq of these) if (asked.get(seq) === ranges) learn(topic, seq, found.get(seq) ?? [])
+      } catch (/** @type {any} */ { code }) {
+        for (const seq of these) if (asked.get(seq) === ranges) asked.delete(seq)
+        if ([429, 503, 504].includes(code)) setTimeout(askSoon, againMs, tinode, topic)
       }
     }
   }
@@ -77,9 +85,41 @@
     timers.set(topic, setTimeout(go, pauseMs))
   }
 
+  /** @param {any} tinode @param {string} topic */
+  const askInTurn = (tinode, topic) => {
+    const isChannel = tinode.getTopic(topic)?.isChannelType()
+    setTimeout(askSoon, isChannel ? Math.random() * spreadMs : 0, tinode, topic)
+  }
+
+  /** Nobody has told what happened meanwhile. @param {Chat} chat */
+  const doubt = ({ isFresh, asked }) => {
+    isFresh.clear()
+    asked.clear()
+  }
+
+  /** @param {any} tinode @param {string} topic */
+  const askAnew = (tinode, topic) => {
+    doubt(chatOf(topic))
+    askInTurn(tinode, topic)
+  }
+
+  /** Reactions are numbered. So the next one shows that news were lost between nodes, or have overtaken each other. @param {any} tinode @param {string} topic @param {number} number */
+  const count = (tinode, topic, number) => {
+    const chat = chatOf(topic)
+    if (number !== chat.last + 1) askAnew(tinode, topic)
+    chat.last = Math.max(chat.last, number)
+  }
+
+  /** A message brings its reactions. They may be older than news that have overtaken it. @param {any} data */
+  const got = ({ topic, seq, react = [] }) => {
+    if (!chatOf(topic).changed.has(seq)) learn(topic, seq, react)
+  }
+
   /** Somebody has reacted. @param {any} tinode @param {any} pres */
-  const heard = (tinode, { topic, seq, val, act }) => {
+  const heard = (tinode, { topic, seq, val, act, id2 }) => {
     const { seqs, isFresh, asked } = chatOf(topic)
+    chatOf(topic).changed.add(seq)
+    count(tinode, topic, id2)
     if (act !== undefined && isFresh.has(seq)) {
       learn(topic, seq, changed(seqs.get(seq) ?? [], act, val))
       return
@@ -87,17 +127,17 @@
     // In channels nobody learns who it was. Elsewhere it was this user, on another device.
     const isAsked = asked.delete(seq)
     if (!isFresh.delete(seq) && !isAsked) return // it is asked about soon
-    const isChannel = tinode.getTopic(topic)?.isChannelType()
-    setTimeout(askSoon, isChannel ? Math.random() * spreadMs : 0, tinode, topic)
+    askInTurn(tinode, topic)
   }
 
   const { subscribe } = Tinode.prototype
   /** @param {string} topic @param {any[]} rest */
   Tinode.prototype.subscribe = function (topic, ...rest) {
-    chatOf(topic).isFresh.clear() // nobody has told what happened meanwhile
-    this.onMessage = (/** @type {any} */ { data, pres }) => {
+    doubt(Object.assign(chatOf(topic), { changed: new Set(), last: 0 }))
+    this.onMessage = (/** @type {any} */ { data, meta, pres }) => {
+      if (meta?.desc?.mrrid) chatOf(meta.topic).last ||= meta.desc.mrrid
       if (data) flotilla.speak(this, data)
-      if (data) learn(data.topic, data.seq, data.react ?? [])
+      if (data) got(data)
       else if (pres?.what === 'react' && pres.topic !== 'me') heard(this, pres)
     }
     const subscribed = subscribe.call(this, topic, ...rest)
@@ -125,18 +165,27 @@
     return choices(chat.aux('react'), tinode.getServerParam('reactions', []))
   }
 
+  /** The user's latest reaction. The next one waits for it: while a topic moves, it could overtake. @type {Promise<unknown>} */
+  let sent = Promise.resolve()
+
   /** The same once more takes it back. @param {Place} place @param {string} val */
-  const react = async (place, val) => {
+  const react = (place, val) => {
     const { topic, seq, tinode } = place
+    const chat = chatOf(topic)
     const now = ownOf(place) === val ? nothing : val
     learn(topic, seq, changed(reactedTo(place), tinode.getCurrentUserID(), now))
-    try {
-      await tinode.setMeta(topic, { react: { seq, val: now } })
-    } catch (error) {
-      chatOf(topic).isFresh.delete(seq)
-      askSoon(tinode, topic)
-      flotilla.app.handleError(/** @type {Error} */ (error).message, 'err')
-    }
+    chat.changed.add(seq)
+    sent = sent
+      .then(() => tinode.setMeta(topic, { react: { seq, val: now } }))
+      .then(({ params }) => count(tinode, topic, params.mrrid))
+      .catch(({ message }) => flotilla.app.handleError(message, 'err'))
+      .finally(() => {
+        // The page may not have known what others have done, or an older answer may have come meanwhile.
+        chat.isFresh.delete(seq)
+        chat.asked.delete(seq)
+        askSoon(tinode, topic)
+      })
+    return sent
   }
 
   /** @param {Place} place */
@@ -255,6 +304,6 @@
       : null
   /** @param {Place} place */
   const canReact = (place) => choicesIn(place).length > 0
-  const reacting = { Live, reactedTo, react, canReact, nameIn }
+  const reacting = { Live, askAnew, reactedTo, react, canReact, nameIn }
   Object.assign(flotilla, { reactions, reacting })
 })()

@@ -152,6 +152,8 @@ const rangeChange = [
   'for(const s of Object.keys(this._messageVersions))s>=e&&s<t&&delete this._messageVersions[s];',
 ]
 
+const withoutEdits = (stays) => `for(const all of Object.values(this._messageVersions))all.filter(s=>${stays});`
+
 /** What the SDK kept of deleted messages; see also `deletions.js`: `[of the SDK, ours]`. */
 const deletionChanges = [
   // To show an edit it gave it the number of its message, and then did not find it any more. Now a copy gets that number.
@@ -161,6 +163,11 @@ const deletionChanges = [
     'if(delete this._messageVersions[e],t>=0)return this._tinode._db.remMessages(this.name,e),',
     'if(delete this._messageVersions[e],this._tinode._db.remMessages(this.name,e),t>=0)return ',
   ],
+  // An edit that was deleted without its message went on showing.
+  ['flushMessage(e){', `flushMessage(e){${withoutEdits('s.seq!=e')}`],
+  ['flushMessageRange(e,t){', `flushMessageRange(e,t){${withoutEdits('s.seq<e||s.seq>=t')}`],
+  // A message that waits may be stored already, and deleted.
+  ['this.withDel(this.topic._maxSeq>0?', 'this.withDel(this.topic._maxSeq>0||this.topic.messageCount()>0?'],
   // It took the record of the last deletion for its number. So after a reload it never asked for later ones.
   ['e.target.result&&t(e.target.result.value)', 't(e.target.result?.value.clear)'],
   ['objectStore("dellog").add(', 'objectStore("dellog").put('],
@@ -188,6 +195,25 @@ const memberChanges = [
 
 /** The SDK took a member's message for their read mark, also an earlier one. So history took ticks away: `[of the SDK, ours]`. */
 const markChange = ['t[e.what]=e.seq,', 't[e.what]=Math.max(t[e.what]|0,e.seq),']
+
+/**
+ * The answer to a message may overtake the description of its chat, which then took the marks back: own messages counted as unread. Only
+ * the list of chats may lower them, as after a restore: `[of the SDK, ours]`.
+ */
+const merging = 'this._tinode._db.updUser(this.name,e.public)),'
+const ownMarksChange = [
+  merging,
+  `${merging}e._noForwarding||["seq","read","recv"].forEach(t=>e[t]<this[t]&&delete e[t]),`,
+]
+
+/** If the list of chats said that a mark was lost, or was older than it, the open chat went on counting: `[of the SDK, ours]`. */
+const lostMarkChange = ['(!s[e]||s[e]<t)', '(!s[e]||s[e]<t||this[e]<t)']
+
+/** News of messages may overtake each other. The SDK took the last that came for the newest: `[of the SDK, ours]`. */
+const newestChange = [
+  'this.seq=0|e,t&&!this._tinode.isMe(t)||(this.read=this.read?Math.max(this.read,this.seq):this.seq,',
+  'this.seq=Math.max(0|this.seq,0|e),t&&!this._tinode.isMe(t)||(this.read=Math.max(0|this.read,0|e),',
+]
 
 /** A member whose rights changed counted as offline from then on: `[of the SDK, ours]`. */
 const onlineChange = ['[{user:s,updated:', '[{user:s,online:t.online,updated:']
@@ -222,5 +248,8 @@ export const sdkChanges = [
   replacedChange,
   rangeChange,
   markChange,
+  newestChange,
+  lostMarkChange,
+  ownMarksChange,
   onlineChange,
 ]

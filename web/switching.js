@@ -39,7 +39,7 @@
    */
   const askForMessages = (chat, get) => {
     if (get?.data || !chat.isSubscribed() || !flotilla.chat?.state.isReader) return
-    void chat.getMeta(chat.startMetaQuery().withLaterData(24).build())
+    void chat.getMeta(chat.startMetaQuery().withLaterData(24).withLaterDel().build())
   }
 
   /** For the view, which hears the answer only if the chat is still open. @param {any} chat @param {object} [get] @param {object} [set] */

@@ -126,6 +126,12 @@
     }
     /** It is stored. If it was taken back too late, it shows again. @param {Message} message @param {number} seq */
     topic.swapMessageId = (message, seq) => {
+      const hasIt = (/** @type {any} */ it) => it._deleted && it.seq <= seq && seq < (it.hi || it.seq + 1)
+      if (topic._messages.buffer.some(hasIt)) {
+        // An earlier answer was lost, and somebody has deleted the message since. Without its head it edits nothing.
+        if (message.seq >= firstWaiting) topic.flushMessage(message.seq)
+        return void Object.assign(message, { seq, head: undefined })
+      }
       if (message._cancelled) topic._messages.put(Object.assign(message, { _cancelled: false }))
       swapMessageId.call(topic, message, seq)
     }
@@ -138,7 +144,7 @@
 
   /** @param {any} topic */
   const watch = (topic) => {
-    const { publishDraft, publishMessage, queuedMessages } = topic
+    const { publishDraft, publishMessage, queuedMessages, subscribe } = topic
     const isOpen = () => location.hash.includes(topic.name)
     const isReady = () => topic._tinode.isAuthenticated() && (topic.isSubscribed() || !isOpen())
 
@@ -147,6 +153,10 @@
       const query = topic.startMetaQuery().withLaterDesc().withLaterSub().withAux()
       return query.withLaterData(page).withLaterDel().build()
     }
+    // To send what is written in a chat that is not attached, the app attaches it without a question. It never asked for what it had missed.
+    // A chat that only begins has missed nothing.
+    const missed = () => (topic.isCommType() && !topic._new ? all() : undefined)
+    topic.subscribe = (get = missed(), /** @type {object} */ set) => subscribe.call(topic, get, set)
     const leave = async () => {
       if (isOpen()) return
       await topic.leave(false)

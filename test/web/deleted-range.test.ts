@@ -17,7 +17,7 @@ test('the page forgets the edits in a deleted range, and does not visit each of 
   Tinode.setNetworkProviders(class {}, class {})
   const tinode = new Tinode({ appName: 'test', host: 'h', apiKey: 'k', transport: 'ws' })
   const topic = tinode.getTopic('grpA')
-  const edits = { 9: 'a', 10: 'b', 30_000_009: 'c', 30_000_010: 'd' }
+  const edits = { 9: [], 10: [], 30_000_009: [], 30_000_010: [] }
   topic._messageVersions = new Proxy(edits, {
     deleteProperty(_, seq) {
       if (!(seq in edits)) throw new Error(`message ${String(seq)} has no edits`)
@@ -25,5 +25,5 @@ test('the page forgets the edits in a deleted range, and does not visit each of 
     },
   })
   topic.flushMessageRange(10, 30_000_010)
-  expect(edits).toEqual({ 9: 'a', 30_000_010: 'd' })
+  expect(edits).toEqual({ 9: [], 30_000_010: [] })
 })

@@ -287,3 +287,35 @@ test('what the app removes while the page looks for messages that wait stays awa
     expect([steps, chat.messageCount()]).toEqual([steps, 0])
   }
 })
+
+test('a message that the app sends twice at once holds up no later one', async () => {
+  const tab = await new Device().tab()
+  await tab.write('m0')
+  void tab.chat.publishMessage(tab.chat.findMessage(firstWaiting))
+  await tab.storeAll()
+  await tab.write('m1')
+  await tab.answer(1, 503)
+  expect(await tab.storeAll()).toEqual(texts(2))
+})
+
+test('a tab that has sent the message of another one does not take its next key', async () => {
+  const device = new Device()
+  const first = await device.tab()
+  await first.write('m0')
+  const second = await device.tab()
+  await second.goOn()
+  for (const tab of [first, second]) {
+    await tab.storeAll()
+    await tab.write('next')
+  }
+  expect(second.underWay[0]!.extra).not.toEqual(first.underWay[0]!.extra)
+})
+
+test('a message that is deleted before its answer comes shows no more', async () => {
+  const device = new Device()
+  const tab = await device.tab()
+  await tab.write('m0')
+  tab.chat._messages.put({ seq: 1, _deleted: true })
+  await tab.storeAll()
+  expect([tab.chat.latestMessage(), device.rows.size]).toEqual([undefined, 0])
+})

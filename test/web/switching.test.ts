@@ -17,3 +17,10 @@ test.for([
     if (requests.length > 1) expect(sent[1].get).toMatchObject({ topic: 'grpA', what: 'data' })
   },
 )
+
+test('a view that has learnt meanwhile that it may read also asks what was deleted', async () => {
+  const { flotilla, tinode, sent } = loggedInPage(['switching.js'])
+  flotilla.chat = { state: { isReader: true } }
+  await flotilla.attach(Object.assign(tinode.getTopic('grpA'), { _maxSeq: 3 }), { what: 'desc' })
+  expect(sent[1].get).toMatchObject({ what: 'data del', del: { since: 1 } })
+})
