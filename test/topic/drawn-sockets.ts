@@ -122,6 +122,13 @@ class Socket implements AnySocket {
     this.onclose({ code: 1006, reason: '' })
   }
 
+  /** As a browser does. Else the node ends a session that has nothing to say. */
+  answerPings(): void {
+    const stop = this.#world.time.every(20_000, () =>
+      this.#isOver ? stop() : this.#peer.session.heardBytes(),
+    )
+  }
+
   /** Nothing arrives at the client. `isFull`: the node notices that. */
   hold(isFull: boolean): void {
     this.#isHeld = true

@@ -17,6 +17,7 @@ import { moderation } from './drawn-moderation.ts'
 import { names } from './drawn-names.ts'
 import { notices } from './drawn-notices.ts'
 import { orders } from './drawn-orders.ts'
+import { pages } from './drawn-pages.ts'
 import { polls } from './drawn-polls.ts'
 import { presence } from './drawn-presence.ts'
 import { programs } from './drawn-programs.ts'
@@ -49,6 +50,7 @@ test.for(
     names,
     notices,
     orders,
+    pages,
     polls,
     presence,
     programs,
@@ -59,7 +61,7 @@ test.for(
     verdicts,
   }),
 )('in any order of links all ends well: %s', { timeout: 600_000 }, async ([, story]) => {
-  const usual = story === codes ? 2 : 4 // each of its rounds makes new accounts
+  const usual = story === codes || story === pages ? 2 : 4 // each of their rounds makes new accounts or pages
   for (let seed = first; seed <= (last ?? usual); seed++) {
     const faults = { isSkewed: seed % 2 === 0, isMortal: seed % 4 >= 2 }
     expect(await playDrawn(story, seed, faults), `seed ${seed}`).toEqual([])

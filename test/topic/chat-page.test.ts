@@ -1,0 +1,166 @@
+import { expect, test } from 'vitest'
+import { group, Scene } from '../conformance/topic.ts'
+import { Dice } from './chaos-time.ts'
+import { Device } from './drawn-devices.ts'
+import { pass } from './drawn-links.ts'
+import { edgesOf, Line } from './drawn-sockets.ts'
+import { LateLinks } from './late-links.ts'
+
+/** Ann has written so many messages. Ben has the chat page at node 2, with the list of chats. Node 1 owns all. */
+async function bensPage(count: number) {
+  const { world, clients } = await Scene.make({ nodes: 3, owner: 1, place: () => 1 }, 2)
+  const [ann, late, line] = [
+    clients[0]!,
+    new LateLinks(world),
+    new Line(world, edgesOf(world), 'ben'),
+  ]
+  for (let seq = 1; seq <= count; seq++) ann.publish(group, `a${seq}`)
+  const ben = new Device(line, new Dice(1), clients[1]!.uid, group)
+  ben.addresses = ['n2.test']
+  ben.reload()
+  const wait = (ms = 1_000) => pass(world, ms)
+  await wait()
+  return {
+    world,
+    ann,
+    ben,
+    late,
+    line,
+    wait,
+    page: ben.page,
+    mend: () => [late.mend(1, 2), late.mend(2, 1)],
+    open: () => Promise.resolve(ben.page.open(group)).then(() => wait(2_000)),
+    erase: (low: number) =>
+      ann.ask(group, { kind: 'del', what: 'msg', delseq: [{ low }], hard: true }),
+    react: (seq: number, val = '👍') => ann.ask(group, { kind: 'set', react: { seq, val } }),
+    give: (mode: string) => ann.ask(group, { kind: 'set', sub: { user: ben.uid, mode } }),
+  }
+}
+
+test('a gap is filled although the connection has broken at its first question', async () => {
+  const { ben, line, open, wait } = await bensPage(26)
+  line.socket!.holdAtNextPage(false)
+  await open()
+  line.socket!.cut()
+  await wait(10_000)
+  expect(ben.shown).toHaveLength(26)
+})
+
+test('messages that attach their chat keep their order, and the chat gets what it has missed', async () => {
+  const { ben, page, late, mend, open, erase, wait } = await bensPage(2)
+  await open()
+  page.open(null)
+  late.cut(1, 2)
+  await erase(1)
+  page.open(group)
+  await wait(4_500)
+  for (const text of ['x', 'y']) page.write(text)
+  mend()
+  await wait(10_000)
+  expect(ben.shown).toEqual(['2:a2', '3:x', '4:y'])
+})
+
+test('a message whose answer was lost does not return from its deletion', async () => {
+  const { ben, page, line, open, erase, wait } = await bensPage(0)
+  await open()
+  line.socket!.hold(false)
+  page.write('rude')
+  await wait()
+  await erase(1)
+  line.socket!.cut()
+  await wait(5_000)
+  expect(ben.shown).toEqual([])
+})
+
+test('an edit that is deleted alone shows no more', async () => {
+  const { ben, page, open, erase, wait } = await bensPage(0)
+  await open()
+  page.write('kind')
+  await wait()
+  page.edit(page.bubbles[0]!, 'rude')
+  await wait()
+  await erase(2)
+  await wait()
+  expect(ben.shown).toEqual(['1:kind'])
+})
+
+test('who may read again sees what has happened meanwhile', async () => {
+  const { ben, open, give, erase, react, wait } = await bensPage(2)
+  await open()
+  await give('JWP')
+  await erase(1)
+  await react(2)
+  await give('JRWP')
+  await wait()
+  expect(ben.shown).toEqual(['2:a2👍1'])
+})
+
+test('who may read a closed chat again sees how much is unread', async () => {
+  const { ann, ben, give, wait } = await bensPage(0)
+  await give('JWP')
+  ann.publish(group, 'x')
+  await wait()
+  await give('JRWP')
+  await wait()
+  expect(ben.unread).toBe(1)
+})
+
+test('a reaction that was lost between nodes shows with the next one', async () => {
+  const { ben, late, mend, open, react, wait } = await bensPage(2)
+  await open()
+  late.cut(1, 2)
+  await react(1)
+  mend()
+  await wait(5_000)
+  await react(2)
+  await wait()
+  expect(ben.shown).toEqual(['1:a1👍1', '2:a2👍1'])
+})
+
+test('the page asks for reactions again if its question is refused for the moment', async () => {
+  const { ben, page, line, late, mend, open, react, wait } = await bensPage(1)
+  await open()
+  page.open(null)
+  await react(1)
+  line.socket!.hold(false)
+  await open()
+  late.cut(1, 2)
+  line.socket!.release()
+  await wait(6_000)
+  mend()
+  await wait(10_000)
+  expect(ben.shown).toEqual(['1:a1👍1'])
+})
+
+test('of two reactions the later one stays, also while the topic moves', async () => {
+  const { world, ben, page, late, open, wait } = await bensPage(1)
+  await open()
+  late.hold(2, 1)
+  page.react(page.bubbles[0]!, '👍')
+  await wait(0)
+  world.groupOf(group).elect(3)
+  await wait(0)
+  page.react(page.bubbles[0]!, '👎')
+  await wait(200)
+  late.release(2, 1)
+  await wait()
+  ben.reload()
+  await wait(3_000)
+  expect(ben.shown).toEqual(['1:a1👎1!'])
+})
+
+test('history that was asked for before a chat was closed brings nothing back that is deleted when it is open again', async () => {
+  const { world, ben, page, late, open, erase, wait } = await bensPage(2)
+  // History waits behind the list of members, and that for their cards.
+  for (const it of world.groups.slice(1)) if (it !== world.groupOf(group)) it.elect(3)
+  await wait()
+  late.hold(3, 2)
+  for (const name of [group, null, group]) {
+    page.open(name)
+    await wait(400)
+  }
+  await erase(2)
+  late.release(3, 2)
+  await open()
+  expect(ben.shown).toEqual(['1:a1'])
+})
