@@ -144,7 +144,7 @@
 
   /** @param {any} topic */
   const watch = (topic) => {
-    const { publishDraft, publishMessage, queuedMessages, subscribe } = topic
+    const { publishDraft, publishMessage, queuedMessages, subscribe, leave: detach } = topic
     const isOpen = () => location.hash.includes(topic.name)
     const isReady = () => topic._tinode.isAuthenticated() && (topic.isSubscribed() || !isOpen())
 
@@ -157,6 +157,12 @@
     // A chat that only begins has missed nothing.
     const missed = () => (topic.isCommType() && !topic._new ? all() : undefined)
     topic.subscribe = (get = missed(), /** @type {object} */ set) => subscribe.call(topic, get, set)
+    // The SDK drops an answer that comes after 30 s. It took the chat for attached from then on, and nothing came or went there.
+    topic.leave = (/** @type {boolean} */ forGood) =>
+      detach.call(topic, forGood).catch((/** @type {{ code?: number }} */ error) => {
+        if (error.code === 504 && !forGood) topic._resetSub()
+        throw error
+      })
     const leave = async () => {
       if (isOpen()) return
       await topic.leave(false)

@@ -164,3 +164,16 @@ test('history that was asked for before a chat was closed brings nothing back th
   await open()
   expect(ben.shown).toEqual(['1:a1'])
 })
+
+test('a chat that was closed while the line stood still for long is attached when it is opened again', async () => {
+  const { ann, ben, page, line, open, wait } = await bensPage(0)
+  await open()
+  line.socket!.hold(false)
+  page.open(null)
+  await wait(35_000)
+  line.socket!.release()
+  await open()
+  ann.publish(group, 'x')
+  await wait()
+  expect(ben.shown).toEqual(['1:x'])
+})
