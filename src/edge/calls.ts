@@ -9,6 +9,7 @@ import type { Cancel, Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts
 import type { Term } from '../raft/entry.ts'
 import type { Post, RefusedMessage, TopicMessage } from '../wire/topic-messages.ts'
 import { IdTable } from './id-table.ts'
+import { LeftBehind } from './left-behind.ts'
 
 /**
  * Calls of this node that have no answer yet. One user, and one partition without an owner, may have as many as are free. Above: a new
@@ -25,6 +26,8 @@ export type AnswerVerdict = 'done' | 'more' | 'again'
 
 /** Who makes a call, and hears what becomes of it. `isDoubtful`: an earlier attempt may have been carried out. */
 export interface OwnerCaller {
+  /** Who changes what. Of two such calls the earlier one is never sent again behind the later one, but fails as `no-owner`. */
+  readonly subject?: string | undefined
   /** Makes the message of one attempt. `call`: the number of the attempt. `term`: that of the owner to which it goes. */
   make(call: number, isDoubtful: boolean, term: Term): TopicMessage
   /** `isLast`: it answers the latest attempt. `deadline`: monotonic ms. */
@@ -87,6 +90,7 @@ export class Calls {
   readonly #lanes: Lane[]
   readonly #byId: IdTable<Call>
   readonly #shares = new Shares(keptPayers)
+  readonly #behind = new LeftBehind<Call>()
   readonly #post: Post
   readonly #clock: Clock
   readonly #timers: Timers
@@ -279,12 +283,17 @@ export class Calls {
       if (!call.isOpen || (sameTerm && call.sentTo === owner)) continue
       // The earlier attempt may have been carried out. Its answer either comes in the remaining
       // time or is lost.
-      if (call.repeat === 'once' && call.sentTo !== 0) continue
-      this.#send(call, owner)
+      if (call.repeat !== 'once' || call.sentTo === 0) this.#send(call, owner)
+      else if (call.caller.subject !== undefined) this.#behind.add(call.caller.subject, call)
     }
   }
 
   #send(call: Call, owner: NodeIndex): void {
+    const { subject } = call.caller
+    if (subject !== undefined && !this.#behind.mayGo(subject, call)) {
+      this.#remove(call)
+      return call.caller.failed('no-owner')
+    }
     if (call.sentTo !== 0) call.isDoubtful = true
     if (call.everSent) this.#renumber(call)
     call.isRefused = !this.#post(owner, call.caller.make(call.id, call.isDoubtful, call.lane.term))
@@ -321,7 +330,8 @@ export class Calls {
     call.isOpen = false
     this.#open.set(--this.#size)
     if (call.payer !== '') this.#shares.leave(call.payer)
-    const { lane } = call
+    const { lane, caller } = call
+    if (caller.subject !== undefined) this.#behind.forget(caller.subject, call)
     if (lane.calls.length > 2 * --lane.open) lane.calls = lane.calls.filter((it) => it.isOpen)
     this.#byId.delete(call.id)
     for (const id of call.earlier) this.#byId.delete(id)

@@ -20,6 +20,7 @@ import type { AskEntity } from './cards.ts'
 import type { AnswerMessage } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import { claimAlias } from './claim-alias.ts'
+import { changedMember } from './crossed-rights.ts'
 import type { IsDeleted } from './heard-deletions.ts'
 import type { KeptPages } from './kept-pages.ts'
 import { NewsHolds, queryIn, searchOf } from './news-holds.ts'
@@ -96,6 +97,7 @@ export class Requests {
     this.#holds.asked(from, request)
     const partition = partitionOf(request.topic, this.#count)
     const caller: OwnerCaller = {
+      subject: subjectOf(from, request.topic, command),
       make: (call, isDoubtful, term) => [
         topicKinds.request,
         call,
@@ -325,6 +327,12 @@ export class Requests {
 
 function actorOf(from: Subscriber, { asChan }: TopicRequest, isAttached: boolean) {
   return [from.uid, from.level, from.sid, asChan, isAttached, principalOf(from)] as const
+}
+
+/** Changes of different members may change places: an app invites many at once. */
+function subjectOf({ sid, uid }: Subscriber, topic: string, command: Command): string | undefined {
+  const member = changedMember(command, uid)
+  return command.kind === 'set' || member ? `${sid} ${topic} ${member ?? ''}` : undefined
 }
 
 function marked(command: Command, isDoubtful: boolean): Command {
