@@ -179,7 +179,7 @@ export const errors = {
     ctrl: 503,
     text: 'service unavailable',
     ...later,
-    says: 'no owner could be reached before the deadline and nothing was sent; the cluster may be electing, or this node is in a minority',
+    says: 'no owner could be reached in time, and nothing was carried out; the cluster may be electing, or this node is in a minority',
   },
   'queue-full': {
     ctrl: 503,
