@@ -34,6 +34,8 @@ vi.mock('../../src/cli/cluster/find-cluster.ts', async (original) => ({
 vi.mock('../../src/cli/output.ts', async (original) => ({
   ...(await original<object>()),
   printJson: (value: unknown) => (printed = value),
+  printJsonPages: async (name: string, pages: AsyncIterable<unknown[]>) =>
+    (printed = { [name]: (await Array.fromAsync(pages)).flat() }),
   ProgressLine: class {
     progress() {}
     end() {}

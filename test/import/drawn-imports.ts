@@ -198,7 +198,9 @@ class Import {
     const { topic } = await this.#progress.chat(id)
     if (topic === undefined) return
     const json = { from: (await this.#progress.people()).get(owner)?.uid, content: 'new' }
-    void this.#cluster.attempt(`POST /v1/topics/${topic}/messages`, { json })
+    void this.#cluster.attempt(`POST /v1/topics/${topic}/messages`, { json }).catch((error) => {
+      if (!(error instanceof ApiRefused)) throw error // the import may have closed the group
+    })
   }
 
   /** `calm`: a cluster to which nothing happens. */

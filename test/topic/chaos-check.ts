@@ -185,7 +185,9 @@ function missing(
     const isOwn = message?.noecho === true && message.producer === client.sid
     if (isOwn && got.has(seq) && !hadNoAnswer(client, topic))
       truth.wrong(`${client.sid} got its own ${seq} of ${topic}`)
-    if (!got.has(seq) && truth.isOwed(client, topic, seq, end)) missed.push(seq)
+    // Rights count as they are when a message is passed on, so a session that is behind loses earlier ones with R.
+    if (!got.has(seq) && truth.isOwed(client, topic, seq, Math.max(end, stay.endedAt ?? 0)))
+      missed.push(seq)
   }
   return missed
 }

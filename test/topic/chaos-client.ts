@@ -13,6 +13,8 @@ export interface Stay {
   from: number | null
   readonly seqs: number[]
   over: boolean
+  /** The topic's last message when it ended. The session may have been far behind. */
+  endedAt?: number
   /** Its client cannot know whether it is over. */
   doubtful: boolean
   readonly opener: string
@@ -46,6 +48,7 @@ export type Complain = (what: string) => void
 export interface Oracle {
   accepted(sent: Sent): void
   data(client: ChaosClient, topic: TopicName, seq: number, content: unknown): void
+  messages(topic: TopicName): ReadonlyMap<number, unknown>
   wrong: Complain
   isOwed(client: ChaosClient, topic: TopicName, seq: number): boolean
   /** User and topic: he was told to leave, or asked to, and his marks began anew. */
@@ -348,6 +351,7 @@ export class ChaosClient implements Principal, Subscriber {
     for (const key of this.marks.keys())
       if (this.#topics.get(key.split(' ')[0]!) === topic) this.#ofEarlierStays.add(key)
     const stay = this.stay(topic)
-    if (stay !== undefined) stay.over = true
+    if (stay !== undefined)
+      Object.assign(stay, { over: true, endedAt: this.#oracle.messages(topic).size })
   }
 }
