@@ -23,6 +23,7 @@ class Five {
   readonly stored = new Map<number, unknown>()
   readonly wrongs: string[] = []
   readonly #oracle: Oracle = {
+    messages: () => new Map(),
     accepted: () => {},
     data: (_client, _topic, seq, content) => {
       if ((this.stored.get(seq) ?? content) !== content) this.wrongs.push(`two bodies at ${seq}`)
