@@ -1,7 +1,7 @@
 import { limits } from '../limits.ts'
 import { R } from './access-mode.ts'
 import type { GetCommand, GetQuery, GetWord, Json, SeqRange } from './command.ts'
-import { expiredIn, keptBy } from './expiry.ts'
+import { dueIn } from './expiry.ts'
 import { soughtOf } from './find-text.ts'
 import { getDesc, getStrangersDesc } from './get-desc.ts'
 import { getRows, getOwnRow } from './get-rows.ts'
@@ -102,7 +102,7 @@ function getData(t: Turn, member: Member, query: GetQuery): void {
   const looked = search === undefined ? most : limits.searchedMessages
   // Only what is there and is shown: each range costs a look into the store.
   // What is to be gone by now is not shown, even if nothing has removed it yet.
-  const there = withoutSpans(clipSpans(wanted, keptBy(s, env), top), expiredIn(s, env.now))
+  const there = withoutSpans(wanted, dueIn(s, env))
   const shown = s.deletions.newestShown(member.uid, there, looked)
   const isFull = countIds(shown) === looked
   const covered = isFull ? clipSpans(wanted, shown[0]![0], top) : wanted

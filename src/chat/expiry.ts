@@ -17,7 +17,7 @@ export function expiredIn(s: TopicState, now: number): readonly Span[] {
 }
 
 /** The first message that the operator's limits keep by now. After a start the sweep of an idle topic may come long after that. */
-export function keptBy({ name, head, times }: TopicState, env: Env): number {
+function keptBy({ name, head, times }: TopicState, env: Env): number {
   return keptFrom(name, head, times, env.isTimeInDoubt === true ? -Infinity : env.now, env.limits)
 }
 

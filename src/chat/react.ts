@@ -1,7 +1,7 @@
 import { otherUser } from '../ids/topic-name.ts'
 import { J, P, R } from './access-mode.ts'
 import type { GetQuery, Json, SetCommand } from './command.ts'
-import { expiredIn, keptBy } from './expiry.ts'
+import { dueIn } from './expiry.ts'
 import { clearMark } from './json-merge.ts'
 import type { Member } from './member.ts'
 import { refuseToPile } from './piles.ts'
@@ -69,9 +69,9 @@ export function getReactions(t: Turn, member: Member, { react = {} }: GetQuery):
   const { since = 0, before = 0, limit, ranges } = react
   if ((member.mode & R) === 0) return void d.parts.push(nothing('react'))
   const { reactions } = s.rare
-  const [kept, gone] = [keptBy(s, t.env), expiredIn(s, t.env.now)]
+  const gone = dueIn(s, t.env)
   const isShown = (seq: number): boolean =>
-    seq >= kept && !isIn(gone, seq) && !s.deletions.isHidden(member.uid, seq)
+    seq >= s.head.kept && !isIn(gone, seq) && !s.deletions.isHidden(member.uid, seq)
   const most = atMost(limit, limits.maxListRows)
   const found =
     ranges === undefined
