@@ -1,5 +1,4 @@
 import { modeText } from '../chat/access-mode.ts'
-import type { AccountFacts } from '../chat/admin-views.ts'
 import type { EntityRequest, EntityResponse, FoundRow } from '../chat/ask.ts'
 import { pickColumns, shownColumns } from '../chat/columns.ts'
 import type { Command, GetQuery, Json, SessionId } from '../chat/command.ts'
@@ -7,7 +6,6 @@ import { candidates, findHits, rankHits } from '../chat/rank.ts'
 import type { Hit } from '../chat/rank.ts'
 import { parseSearch, tagsInQuery, uniqueTag } from '../chat/search-query.ts'
 import type { SearchQuery } from '../chat/search-query.ts'
-import { isImmutable, isUnique } from '../chat/tag-list.ts'
 import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -23,6 +21,7 @@ import { readableHit } from './phone-apps.ts'
 import type { Addressee } from './render.ts'
 import { ctrlMessage, errorMessage, metaMessage } from './render.ts'
 import type { ServerMessage } from './server-message.ts'
+import { holderOf } from './tag-holder.ts'
 import type { Subscriber, TopicRequest } from './topics.ts'
 import { work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
@@ -34,8 +33,6 @@ const clear = '\u2421'
 const questionsAtOnce = 64
 /** Searches of one user that run at the same time. Each holds its hits and its answer. Above: they wait, until their deadline. */
 const searchesAtOnce = 4
-/** Carriers of a shared tag among which its holder is looked for. If all of them are hidden, there is none. */
-const maxTriedCarriers = 16
 /**
  * Bytes of the rows in one answer. Above: further hits are left out. They cannot come in a second
  * message, because stock clients then forget those of the first.
@@ -212,48 +209,14 @@ export class Searches {
   async #holder(from: Subscriber, to: Addressee): Promise<void> {
     const tag = this.#read(from, this.#texts.get(from.sid) ?? '', uniqueTag)
     if (tag === null) return this.#nothing(from, to, 'tags')
-    const holder = await this.#holderOf(tag, from)
+    const holder = await holderOf(tag, from, {
+      ask: this.#ask,
+      clock: this.#clock,
+      debts: this.#debts,
+    })
     if (holder === undefined) return this.#unreachable(from, to)
     if (holder === null) return this.#nothing(from, to, 'tags')
     from.deliver(metaMessage(to, 'tags', [holder], this.#clock.now()))
-  }
-
-  /** Null: nobody whom a search would show. Undefined if an answer is missing. */
-  async #holderOf(tag: string, { uid, level }: Subscriber): Promise<string | null | undefined> {
-    const until = this.#clock.monotonic() + limits.requestDeadlineMs
-    const ask = (entity: string, request: EntityRequest) => {
-      this.#debts.charge(uid, work.question)
-      return this.#ask(entity, request, until, uid)
-    }
-    const firstShown = async (carriers: readonly string[]) => {
-      for (const carrier of carriers) {
-        if (carrier === uid) return carrier
-        const row = await ask(carrier, { kind: 'found-row', uid, level, brief: true, tag })
-        if (row !== null) return row === undefined ? undefined : carrier
-      }
-      return null
-    }
-    // External ids and devices are unique names too, but no tags: users may not look them up.
-    const hasName = isUnique(tag) || isImmutable(tag)
-    const holder = hasName ? await ask(`nam:${tag}`, { kind: 'name-find' }) : null
-    if (holder === undefined) return undefined
-    if (typeof holder === 'string') {
-      if (!tag.startsWith('basic:')) return firstShown([holder])
-      // An account hears late of its login name, so it is only asked whether it may log in.
-      const serial = level === 'root' ? null : await ask(holder, { kind: 'serial' })
-      return serial === undefined ? undefined : serial === 0 ? null : holder
-    }
-    const found = await ask(`tag:${tag}`, { kind: 'tag-find', limit: maxTriedCarriers })
-    if (found === undefined) return undefined
-    const carriers = (found ?? []) as TopicName[]
-    if (!hasName) return firstShown(carriers)
-    // The index hears late that a tag was given up. But a user may have one from a login provider, without its name.
-    const [user] = carriers
-    if (user === undefined || kindOf(user) !== 'me') return null
-    const account = await ask(user, { kind: 'account' })
-    if (account === undefined) return undefined
-    this.#debts.charge(uid, JSON.stringify(account).length * work.byteOut)
-    return (account as AccountFacts | null)?.tags.includes(tag) === true ? firstShown([user]) : null
   }
 
   /** The best hits first. Only groups must be asked for that: they are ranked by their size, too. */
