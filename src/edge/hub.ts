@@ -109,7 +109,7 @@ export class Hub implements Topics {
     this.#publishes = new Publishes({ ...deps, calls, order, debts })
     const proxies = this.#proxies
     const pages = new KeptPages(
-      share('kept_page_bytes', 'Pages of history that have come before their turn'),
+      share('kept_page_bytes', 'Pages of history that wait for their turn, and long search texts'),
     )
     const shared = { ...deps, calls, proxies, ask, askIfReadable, debts, pages }
     const rows = new ListRows(shared)

@@ -20,14 +20,12 @@ import type { ListRows } from './list-rows.ts'
 import { readableHit } from './phone-apps.ts'
 import type { Addressee } from './render.ts'
 import { ctrlMessage, errorMessage, metaMessage } from './render.ts'
+import { SearchTexts } from './search-texts.ts'
 import type { ServerMessage } from './server-message.ts'
 import { holderOf } from './tag-holder.ts'
 import type { Subscriber, TopicRequest } from './topics.ts'
 import { work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
-
-/** As a whole value it means "clear" (protocol.md 2.1). */
-const clear = '\u2421'
 
 /** Questions of one search that are open at the same time. */
 const questionsAtOnce = 64
@@ -77,8 +75,7 @@ export class Searches {
   readonly #rows: ListRows
   readonly #pages: KeptPages
   readonly #hub: Pick<SearchesDeps, 'pass' | 'isAttached'>
-  /** By session, while it is attached to `fnd`: one short text each. */
-  readonly #texts = new Map<SessionId, string>()
+  readonly #texts: SearchTexts
   /** Users share none: a search keeps its place while it waits for a debt or a lost owner. */
   readonly #places = new FairPlaces({ inAll: Infinity, forOne: searchesAtOnce })
 
@@ -91,6 +88,7 @@ export class Searches {
     this.#debts = deps.debts
     this.#rows = deps.rows
     this.#pages = deps.pages
+    this.#texts = new SearchTexts(deps.pages)
     this.#hub = deps
   }
 
@@ -104,8 +102,10 @@ export class Searches {
     const { command, id, said, topic } = request
     const to: Addressee = { id, topic: said }
     const text = textOf(command)
-    if (text === clear || text === '') this.#texts.delete(from.sid)
-    else if (text !== undefined) this.#texts.set(from.sid, text)
+    if (text !== undefined && !this.#texts.set(from, text)) {
+      from.deliver(errorMessage(to, 'queue-full', this.#clock.now()))
+      return done()
+    }
     const search = (): void => {
       if (command.kind === 'sub' && !this.#hub.isAttached(from.sid, topic)) return done()
       this.#get(from, request, to).then(done, (error: unknown) => {
@@ -123,7 +123,7 @@ export class Searches {
 
   /** The session is gone, or has left `fnd`. */
   forget(sid: SessionId): void {
-    this.#texts.delete(sid)
+    this.#texts.forget(sid)
   }
 
   async #get(from: Subscriber, request: TopicRequest, to: Addressee): Promise<void> {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { Answering } from '../../src/edge/answering.ts'
+import { KeptPages } from '../../src/edge/kept-pages.ts'
 import { LongAnswers } from '../../src/edge/long-answers.ts'
 import type { Steps } from '../../src/edge/long-answers.ts'
 import { Searches } from '../../src/edge/search.ts'
@@ -83,7 +84,8 @@ test.for(['sub', 'tags'])(
     const clock = { now: () => 0, monotonic: () => (now += 20) }
     const time = new VirtualTime()
     const debts = new WorkDebts({ clock, timers: time, metrics: noMetrics, pressure })
-    const searches = new Searches({ clock, debts } as never)
+    const pages = new KeptPages(new MemoryShare(Infinity, { set() {} }))
+    const searches = new Searches({ clock, debts, pages } as never)
     const from = { uid: 'anna', sid: 'sa', deliver() {} } as never
     const request = (command: object): Promise<void> =>
       new Promise((done) => searches.request(from, { command, said: 'fnd' } as never, done))
