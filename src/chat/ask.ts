@@ -171,6 +171,8 @@ export type EntityRequest =
       readonly uid: UserId
       readonly level: AuthLevel
       readonly brief?: true
+      /** Of `public` only the name. Owners up to 0.4.6 ignore it. */
+      readonly nameOnly?: boolean
       /** Null unless it carries this tag. Owners up to 0.3.8 ignore it. */
       readonly tag?: string
     }

@@ -1,8 +1,9 @@
 import { pickColumns, shownColumns } from './columns.ts'
 import type { ShownColumns } from './columns.ts'
 import type { Json } from './command.ts'
-import { isObject, jsonBytes } from './json-merge.ts'
+import { jsonBytes } from './json-merge.ts'
 import type { Member } from './member.ts'
+import { withNameOnly } from './short-card.ts'
 import type { TopicState } from './topic-state.ts'
 
 /**
@@ -10,8 +11,6 @@ import type { TopicState } from './topic-state.ts'
  * Above: the list has only the name, so strangers cannot make it too large to load.
  */
 export const maxInvitationCardBytes = 8 * 1024
-/** Code points of that name. To count what people see as characters would cost too much in a list of thousands. */
-const maxNameLength = 128
 
 /** A description is replaced when it changes, so each is measured once, however many lists show it. */
 const measured = new WeakMap<object, boolean>()
@@ -19,13 +18,7 @@ const measured = new WeakMap<object, boolean>()
 /** What the list of the member shows of a topic. */
 export function listedColumns(topic: ShownColumns, member: Member): ShownColumns {
   const shown = pickColumns(topic, shownColumns)
-  if (!isCardCut(topic, member)) return shown
-  const name = isObject(topic.public) ? topic.public['fn'] : undefined
-  if (typeof name !== 'string') return { ...shown, public: {} }
-  const fn = Array.from(name.slice(0, 2 * maxNameLength))
-    .slice(0, maxNameLength)
-    .join('')
-  return { ...shown, public: { fn } }
+  return isCardCut(topic, member) ? withNameOnly(shown) : shown
 }
 
 /** The member takes part, whoever has added them: they have opened the group, or written in it. */

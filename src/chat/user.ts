@@ -6,7 +6,7 @@ import { P, parseMode, selfTopicMode } from './access-mode.ts'
 import { isRequestOf } from './entity-requests.ts'
 import { accountFacts, administer } from './administer.ts'
 import { aliasOrEnd } from './aliases.ts'
-import type { EntityRequest, FoundRow, MeRow } from './ask.ts'
+import type { EntityRequest, MeRow } from './ask.ts'
 import { erasedEpoch } from './claim-request.ts'
 import { namedAt } from './attachments.ts'
 import { bringBackAccount, lastWrites } from './bring-back.ts'
@@ -17,6 +17,7 @@ import { answerDevices, deviceName } from './devices.ts'
 import type { Entity, Env, Row, EntityResult } from './entity.ts'
 import type { TopicEvent } from './event.ts'
 import type { Fact, NewAccount } from './fact.ts'
+import { foundUser } from './found-row.ts'
 import type { Outcome, OutboxItem, Write } from './outcome.ts'
 import { acs, draft, ok, refuse, replies, respond, unreadableRights } from './replies.ts'
 import { listFiles, tellShown } from './shown-files.ts'
@@ -110,7 +111,7 @@ export class User implements Entity {
         return { ...respond(true), events: [{ kind: 'pres', ...notice, needs: 0, anyOf: 0 }] }
       }
       case 'found-row':
-        return respond(this.#foundRow(ask))
+        return respond(ask.uid === this.name ? null : foundUser(account, ask))
       case 'alias-or-end': {
         const row = account?.state === 'del' ? null : account
         if (ask.restores) return respond(row === null ? { lastEpoch: account?.epoch ?? 0 } : 'live')
@@ -287,23 +288,6 @@ export class User implements Entity {
       ...(this.#record.topics < maxInvited ? {} : { isFull: true }),
       ...(this.#record.groups < maxGroups ? {} : { hasMostGroups: true }),
       ...(account.leap === undefined ? {} : { leap: account.leap }),
-    }
-  }
-
-  #foundRow({
-    uid,
-    level,
-    brief,
-    tag,
-  }: Extract<EntityRequest, { kind: 'found-row' }>): FoundRow | null {
-    const { account } = this.#record
-    if (account === null || uid === this.name) return null
-    if (account.state !== 'ok' && level !== 'root') return null
-    if (tag !== undefined && !account.tags.includes(tag)) return null
-    return {
-      updated: account.updated,
-      mode: level === 'anon' ? account.defaults.anon : account.defaults.auth,
-      ...(brief === true ? {} : pickColumns(account, shownColumns)),
     }
   }
 

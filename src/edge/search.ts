@@ -2,10 +2,12 @@ import { modeText } from '../chat/access-mode.ts'
 import type { EntityRequest, EntityResponse, FoundRow } from '../chat/ask.ts'
 import { pickColumns, shownColumns } from '../chat/columns.ts'
 import type { Command, GetQuery, Json, SessionId } from '../chat/command.ts'
+import { jsonBytes } from '../chat/json-merge.ts'
 import { candidates, findHits, rankHits } from '../chat/rank.ts'
 import type { Hit } from '../chat/rank.ts'
 import { parseSearch, tagsInQuery, uniqueTag } from '../chat/search-query.ts'
 import type { SearchQuery } from '../chat/search-query.ts'
+import { withNameOnly } from '../chat/short-card.ts'
 import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -36,8 +38,12 @@ const searchesAtOnce = 4
  * message, because stock clients then forget those of the first.
  */
 const answerBytes = 512 * 1024
+/** Bytes of those rows that have their whole cards. Above: further hits have only their names, so that a large card hides nobody. */
+const cardsBytes = answerBytes / 2
 /** So long may a search wait for its user's debt on top of its deadline, ms. Above: 503. */
 const maxPayingMs = 20_000
+
+type ShownRow = { readonly [key: string]: Json }
 
 /** When the questions of a search are given up, monotonic ms. Waits for a debt put that off, up to `latest`. */
 interface SearchTime {
@@ -246,21 +252,30 @@ export class Searches {
   ): Promise<ServerMessage | null | undefined> {
     const { uid, level } = from
     const frames = new ListFrames(to, this.#clock.now(), answerBytes)
+    let hasRoom = true
     const fetch = async (hit: Hit) => {
       // A question that is asked has its whole time: nobody would be charged for a row that comes late.
       if (this.#clock.monotonic() >= time.until) return undefined
       this.#debts.charge(uid, work.question)
-      const question = { kind: 'found-row', uid, level } as const
+      const question = {
+        kind: 'found-row',
+        uid,
+        level,
+        ...(!hasRoom && { nameOnly: true }),
+      } as const
       const row = await this.#askIfReadable(hit.topic, question, undefined, uid)
       if (row === undefined) return undefined
-      return row === null ? [] : [readableHit(from, shownRow(hit, row as FoundRow, uid))]
+      return row === null ? [] : [shownRow(hit, row as FoundRow, uid)]
     }
     let giveBack: (() => void) | null = null
     try {
       await this.#paid(uid, time)
       for await (const rows of this.#rows.inSteps(uid, hits, fetch)) {
         if (rows === undefined) return undefined
-        const [full] = frames.add(rows.splice(0))
+        const [full] = (rows.splice(0) as ShownRow[]).flatMap((row) => {
+          hasRoom &&= frames.bytes + jsonBytes(row) <= cardsBytes
+          return frames.add([readableHit(from, hasRoom ? row : withNameOnly(row))])
+        })
         if (full !== undefined) return full
         if (frames.bytes > largeRowBytes) {
           giveBack?.()
@@ -314,7 +329,7 @@ export class Searches {
   }
 }
 
-function shownRow({ topic, matched }: Hit, row: FoundRow, uid: UserId): { [key: string]: Json } {
+function shownRow({ topic, matched }: Hit, row: FoundRow, uid: UserId): ShownRow {
   const name = kindOf(topic) === 'me' ? topic : clientTopicName(topic, uid, row.chan === true)
   return {
     topic: name as string,

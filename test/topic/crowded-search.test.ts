@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { fndTopic } from '../../src/ids/topic-name.ts'
+import { fndTopic, grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { Client, World, account } from './world.ts'
 
@@ -28,6 +28,18 @@ async function search(client: Client, text: string): Promise<any[]> {
   })
   return code === 204 ? [] : sub
 }
+
+test.each(['benny', 'travel'])('one large card hides nobody who is found by %s', async (text) => {
+  const { world, a, c } = await people()
+  const group = grpTopic(9, 1)
+  const desc = { public: { fn: 'Large', note: 'x'.repeat(512 * 1024 - 100) } }
+  await c.sub(group, { create: 'grp', desc, tags: ['alias:benny', 'benny', 'travel'] })
+  await world.settle()
+  expect((await search(a, text)).map((row) => [row.topic, row.public.fn])).toEqual([
+    [group, 'Large'],
+    [ben, 'benny'],
+  ])
+})
 
 test('P10: the long search texts of all sessions of a user have a bound, and leave room for others', async () => {
   const { world, a, c } = await people()

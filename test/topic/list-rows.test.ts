@@ -166,12 +166,13 @@ test('P10: a large `private` does not wait with a list of members, but is read i
 
 test.each([
   [0, 1],
-  [Infinity, 5],
+  [Infinity, 2],
 ])('P10: with room for %d bytes a search has %d large hits', async (room, hits) => {
   const { list, finish, memory } = bench(room)
   const got = list('hits', 'anna')
   await finish(large)
-  expect([got.map(({ sub }) => sub.length), memory.bytes]).toEqual([[hits], 0])
+  const whole = got.map(({ sub }) => sub.filter((row) => row['public'] === large).length)
+  expect([whole, memory.bytes]).toEqual([[hits], 0])
 })
 
 test.each(unqueued)('P10: a row of %s that has waited gets a whole deadline', async (kind) => {

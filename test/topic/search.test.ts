@@ -43,10 +43,11 @@ test('a search answers with one message of limited size, best hits first, and re
   const rows = answers[0].meta.sub
   expect(rows[0]).toMatchObject({ topic: largest, subcnt: 2, public: { picture } })
   expect(Buffer.byteLength(JSON.stringify(rows))).toBeLessThan(513 * 1024)
-  expect(rows.length).toBeGreaterThan(20)
-  expect(pictures).toBeLessThan(rows.length + 16)
+  const whole = rows.filter((row: any) => row.public.picture === picture)
+  expect([rows.length, whole.length]).toEqual([groups.length, 12])
+  expect(pictures).toBeLessThan(whole.length + 16)
   const questionsMs = (1 + groups.length + rows.length) * work.question
-  const picturesMs = rows.length * picture.length * work.byteOut
+  const picturesMs = whole.length * picture.length * work.byteOut
   expect(debts.chargedMs - chargedMs).toBeGreaterThan(questionsMs + picturesMs)
 })
 
