@@ -173,6 +173,8 @@ export type EntityRequest =
       readonly brief?: true
       /** Of `public` only the name. Owners up to 0.4.6 ignore it. */
       readonly nameOnly?: boolean
+      /** The tags by which it was found. Owners up to 0.4.6 ignore them. */
+      readonly matched?: readonly string[]
       /** Null unless it carries this tag. Owners up to 0.3.8 ignore it. */
       readonly tag?: string
     }
@@ -240,6 +242,8 @@ export interface FoundRow extends Readonly<ShownColumns> {
   readonly subcnt?: number
   /** True for channels. Strangers reach them as `chn…`. */
   readonly chan?: boolean
+  /** Those of `matched` that it still has, if these are not all. The index hears late that a tag was given up. */
+  readonly matched?: readonly string[]
 }
 
 /** What never changes about a file. */

@@ -9,6 +9,7 @@ import type { TopicState } from './topic-state.ts'
 import type { Account } from './user-record.ts'
 
 type Question = Extract<EntityRequest, { kind: 'found-row' }>
+type Carrier = ShownColumns & { readonly tags: readonly string[] }
 
 /** How a group appears in a search (protocol.md 8.8). Null: it does not. */
 export function foundGroup(s: TopicState, asked: Question): FoundRow | null {
@@ -40,7 +41,11 @@ export function foundUser(account: Account | null, asked: Question): FoundRow | 
   }
 }
 
-function shown(carrier: ShownColumns, { brief, nameOnly }: Question): ShownColumns {
+function shown(carrier: Carrier, { brief, nameOnly, matched = [] }: Question): Partial<FoundRow> {
   const card = brief === true ? {} : pickColumns(carrier, shownColumns)
-  return nameOnly === true ? withNameOnly(card) : card
+  const carried = matched.filter((tag) => carrier.tags.includes(tag))
+  return {
+    ...(nameOnly === true ? withNameOnly(card) : card),
+    ...(carried.length < matched.length && { matched: carried }),
+  }
 }

@@ -42,6 +42,11 @@ export function findHits(
   return hits
 }
 
+/** Whether somebody is a hit who has just these of the query's tags. */
+export function isHit({ and }: SearchQuery, tags: readonly string[]): boolean {
+  return tags.length > 0 && and.every((term) => term.some((tag) => tags.includes(tag)))
+}
+
 /** At most `most` of those who may be hits, the carriers of the rarest tags first. */
 export function candidates(
   { and, or }: SearchQuery,

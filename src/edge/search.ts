@@ -3,7 +3,7 @@ import type { EntityRequest, EntityResponse, FoundRow } from '../chat/ask.ts'
 import { pickColumns, shownColumns } from '../chat/columns.ts'
 import type { Command, GetQuery, Json, SessionId } from '../chat/command.ts'
 import { jsonBytes } from '../chat/json-merge.ts'
-import { candidates, findHits, rankHits } from '../chat/rank.ts'
+import { candidates, findHits, isHit, rankHits } from '../chat/rank.ts'
 import type { Hit } from '../chat/rank.ts'
 import { parseSearch, tagsInQuery, uniqueTag } from '../chat/search-query.ts'
 import type { SearchQuery } from '../chat/search-query.ts'
@@ -173,7 +173,7 @@ export class Searches {
     if (carriers === undefined) return undefined
     const hits = findHits(query, carriers).filter(({ topic }) => topic !== (from.uid as string))
     const ranked = await this.#ranked(from, rankHits(hits).slice(0, limits.maxListRows), time)
-    return ranked && this.#answer(from, ranked, to, time)
+    return ranked && this.#answer(from, query, ranked, to, time)
   }
 
   /** A long text is sent once, and read again for each short request that follows. */
@@ -246,6 +246,7 @@ export class Searches {
   /** One message with as many of the hits as it may hold, or as have room to wait for further ones. Null if there are none to be seen. */
   async #answer(
     from: Subscriber,
+    query: SearchQuery,
     hits: readonly Hit[],
     to: Addressee,
     time: SearchTime,
@@ -253,19 +254,16 @@ export class Searches {
     const { uid, level } = from
     const frames = new ListFrames(to, this.#clock.now(), answerBytes)
     let hasRoom = true
-    const fetch = async (hit: Hit) => {
+    const fetch = async ({ topic, matched }: Hit) => {
       // A question that is asked has its whole time: nobody would be charged for a row that comes late.
       if (this.#clock.monotonic() >= time.until) return undefined
       this.#debts.charge(uid, work.question)
-      const question = {
-        kind: 'found-row',
-        uid,
-        level,
-        ...(!hasRoom && { nameOnly: true }),
-      } as const
-      const row = await this.#askIfReadable(hit.topic, question, undefined, uid)
+      const question = { kind: 'found-row', uid, level, matched, nameOnly: !hasRoom } as const
+      const row = await this.#askIfReadable(topic, question, undefined, uid)
       if (row === undefined) return undefined
-      return row === null ? [] : [shownRow(hit, row as FoundRow, uid)]
+      if (row === null) return []
+      const hit = { topic, matched: (row as FoundRow).matched ?? matched }
+      return isHit(query, hit.matched) ? [shownRow(hit, row as FoundRow, uid)] : []
     }
     let giveBack: (() => void) | null = null
     try {

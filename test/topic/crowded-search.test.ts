@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { fndTopic, grpTopic } from '../../src/ids/topic-name.ts'
+import { fndTopic, grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { Client, World, account } from './world.ts'
 
@@ -39,6 +39,23 @@ test.each(['benny', 'travel'])('one large card hides nobody who is found by %s',
     [group, 'Large'],
     [ben, 'benny'],
   ])
+})
+
+test('nobody is found by a tag that they have given up, though the index has not heard of that', async () => {
+  const { world, a, b } = await people()
+  expect(world.groupOf('tag:music')).not.toBe(world.groupOf(ben))
+  world.groupOf(ben).elect(2)
+  await b.me()
+  const { topics } = world.node(1)
+  const receive = topics.receive.bind(topics)
+  topics.receive = (from, message) => {
+    if (!JSON.stringify(message).includes('"gone":true')) receive(from, message)
+  }
+  const tags = ['basic:benny', 'travel']
+  expect(await b.ask(meTopic(ben), { kind: 'set', tags })).toMatchObject({ code: 200 })
+  expect(await search(a, 'music')).toEqual([])
+  expect(await search(a, 'travel music')).toEqual([])
+  expect(await search(a, 'travel,music')).toMatchObject([{ topic: ben, private: ['travel'] }])
 })
 
 test('P10: the long search texts of all sessions of a user have a bound, and leave room for others', async () => {
