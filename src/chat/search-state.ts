@@ -67,9 +67,14 @@ export class SearchState implements Entity {
         if (command.query.what.length === 0) d.parts.push(malformedReply('say in what: desc'))
         this.#get(d, command.query.what)
         break
-      case 'set':
+      case 'set': {
+        const wasEmpty = this.#updated === 0
         d.parts.push(this.#set(command.desc?.private, command.desc !== undefined, env.now))
+        // A session may write just after the deletion of its account. Such an account answers this with its state; none lists `fnd`.
+        const fact: Fact = { kind: 'list', topic: this.name, gone: true, at: env.now, former: true }
+        if (wasEmpty && this.#updated !== 0) d.outbox.push({ to: actor.uid, fact })
         break
+      }
       default:
         unreachable(command)
     }

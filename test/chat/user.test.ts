@@ -235,6 +235,17 @@ describe('the account', () => {
     expect(w.rows.get(fndTopic(anna))?.size).toBe(0)
   })
 
+  test.each(['del', 'susp'])('%s: contacts that come late stay only with an account', (state) => {
+    const w = me()
+    w.ask(
+      anna,
+      state === 'del' ? { kind: 'close', admin: 'x' } : { kind: 'set-state', state: 'susp' },
+    )
+    w.run(anna, fndTopic(anna), { kind: 'set', desc: { private: 'an old friend' } })
+    expect(w.rows.get(fndTopic(anna))?.size).toBe(state === 'del' ? 0 : 1)
+    expect(w.ask(anna, { kind: 'account' })).toMatchObject({ topics: [], leftTopics: [] })
+  })
+
   test('deleted: those attached to a group hear that the member has gone', () => {
     const w = me()
     w.run(ben, team, { kind: 'sub', create: 'grp' })
