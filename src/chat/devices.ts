@@ -122,15 +122,22 @@ export class Devices {
   }
 
   add(device: Device): void {
-    const all = [...this.#devices.filter(({ id }) => id !== device.id), ownJson(device)]
+    // Its name keeps the latest of the user's claims, and an earlier time would never free it.
+    const at = Math.max(device.at, this.#find(device.id)?.at ?? 0)
+    const all = [...this.#devices.filter(({ id }) => id !== device.id), ownJson({ ...device, at })]
     this.#devices = all.slice(-maxDevices)
     this.#lost.push(...all.slice(0, -maxDevices))
     this.dirty = true
   }
 
+  /** The session has claimed the name of the device before it asked. So that is given up, unless another login has the device. */
+  refuse(device: Device): void {
+    if (this.#find(device.id) === undefined) this.#lost.push(device)
+  }
+
   /** True if it is a subscription, and `auth` is not its secret key. Apps write that with or without padding. */
   hasOtherKey(id: string, auth: string): boolean {
-    const own = this.#devices.find((device) => device.id === id)?.keys?.auth
+    const own = this.#find(id)?.keys?.auth
     return own !== undefined && own.replaceAll('=', '') !== auth.replaceAll('=', '')
   }
 
@@ -169,6 +176,10 @@ export class Devices {
     return { devices: this.#devices, noticed: this.#noticed }
   }
 
+  #find(id: string): Device | undefined {
+    return this.#devices.find((device) => device.id === id)
+  }
+
   #keep(isKept: (device: Device) => boolean): boolean {
     const kept = this.#devices.filter(isKept)
     if (kept.length === this.#devices.length) return false
@@ -180,20 +191,22 @@ export class Devices {
   }
 }
 
-/** What an account in good standing answers. `serial`: that of its valid logins. */
+/** `serial`: that of the account's valid logins. Null: it has none, because it is suspended or not there. */
 export function answerDevices(
   devices: Devices,
-  serial: number,
+  serial: number | null,
   ask: Extract<NoticeRequest, { kind: 'device-add' | 'device-remove' | 'notice' }>,
   now: number,
 ): NoticeTargets | boolean | 'taken' | 'later' | null {
-  if (ask.kind === 'notice') return devices.notice(ask.topic, ask.seen)
-  if (ask.kind === 'device-remove') {
-    const { id, at, upTo, auth } = ask
-    if (auth !== undefined && devices.hasOtherKey(id, auth)) return 'taken'
-    return devices.remove(id, Math.min(now, ask.now ?? now), at, upTo)
+  if (ask.kind === 'device-add') {
+    const isValid = serial !== null && (ask.serial ?? serial) >= serial
+    if (isValid) devices.add(ask.device)
+    else devices.refuse(ask.device)
+    return isValid || null
   }
-  if ((ask.serial ?? serial) < serial) return null
-  devices.add(ask.device)
-  return true
+  if (serial === null) return null
+  if (ask.kind === 'notice') return devices.notice(ask.topic, ask.seen)
+  const { id, at, upTo, auth } = ask
+  if (auth !== undefined && devices.hasOtherKey(id, auth)) return 'taken'
+  return devices.remove(id, Math.min(now, ask.now ?? now), at, upTo)
 }

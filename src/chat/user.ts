@@ -152,8 +152,7 @@ export class User implements Entity {
       case 'device-add':
       case 'device-remove':
       case 'notice':
-        if (account?.state !== 'ok') return respond(null)
-        return respond(answerDevices(this.#record.devices, account.serial, ask, env.now))
+        return respond(answerDevices(this.#record.devices, validSerial(account), ask, env.now))
       case 'serial':
         return respond(account === null ? null : account.state === 'ok' ? account.serial : 0)
       case 'account-create':
@@ -340,6 +339,10 @@ function rename(uid: UserId, account: Account, login: string): OutboxItem[] {
     { to: `tag:${old}`, fact: { kind: 'tag', target, gone: true } },
     { to: `tag:${tag}`, fact: { kind: 'tag', target, gone: false } },
   ]
+}
+
+function validSerial(account: Account | null): number | null {
+  return account?.state === 'ok' ? account.serial : null
 }
 
 /** Of this row only the rights on `me` have a meaning. */

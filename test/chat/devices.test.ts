@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { EntityRequest } from '../../src/chat/ask.ts'
 import { deviceName, maxDevices } from '../../src/chat/devices.ts'
 import type { Device, NoticeTargets } from '../../src/chat/devices.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
@@ -70,4 +71,34 @@ test('a deleted account keeps neither its device nor when that went offline', ()
   w.ask(anna, { kind: 'seen', when: 5, ua: 'her app' }) // the deletion has ended the session
   const stored = [...w.rows.get(anna)!.values()].map(({ value }) => Buffer.from(value).toString())
   expect(stored.filter((row) => /phone|her app/.test(row))).toEqual([])
+})
+
+test('a device is free after a log-out, although its last login had an earlier time than the one before', () => {
+  const w = people()
+  register(w, anna)
+  w.now -= 1_000 // the clock of another node
+  register(w, anna, 'phone', 'two')
+  w.ask(anna, { kind: 'device-remove', id: 'phone' })
+  expect(holder(w)).toBeNull()
+})
+
+test.for<EntityRequest>([
+  { kind: 'revoke', by: '' },
+  { kind: 'set-state', state: 'susp' },
+  { kind: 'close', admin: 'root' },
+])('a device is free if its account refuses it after $kind', (order) => {
+  const w = people()
+  const device: Device = { id: 'phone', platform: 'android', lang: 'en', at: w.now, sid: 'one' }
+  w.ask(deviceName('phone'), { kind: 'name-claim', holder: anna, epoch: w.now, takesOver: true })
+  w.ask(anna, order)
+  expect(w.ask(anna, { kind: 'device-add', device, serial: 1 })).toBeNull()
+  expect(holder(w)).toBeNull()
+})
+
+test('a revoked login does not free the device that a later one has', () => {
+  const w = people()
+  w.ask(anna, { kind: 'revoke', by: '' })
+  const device = register(w, anna)
+  expect(w.ask(anna, { kind: 'device-add', device, serial: 1 })).toBeNull()
+  expect(holder(w)).toBe(anna)
 })
