@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { calls } from './drawn-calls.ts'
 import { codes } from './drawn-codes.ts'
 import { deletions } from './drawn-deletions.ts'
+import { discovery } from './drawn-discovery.ts'
 import { errands } from './drawn-errands.ts'
 import { events } from './drawn-events.ts'
 import { fates } from './drawn-fates.ts'
@@ -35,6 +36,7 @@ test.for(
     calls,
     codes,
     deletions,
+    discovery,
     errands,
     events,
     fates,
