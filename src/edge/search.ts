@@ -24,7 +24,7 @@ import type { Addressee } from './render.ts'
 import { ctrlMessage, errorMessage, metaMessage } from './render.ts'
 import { SearchTexts } from './search-texts.ts'
 import type { ServerMessage } from './server-message.ts'
-import { holderOf } from './tag-holder.ts'
+import { holderOfTag } from './tag-holder.ts'
 import type { Subscriber, TopicRequest } from './topics.ts'
 import { work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
@@ -215,7 +215,7 @@ export class Searches {
   async #holder(from: Subscriber, to: Addressee): Promise<void> {
     const tag = this.#read(from, this.#texts.get(from.sid) ?? '', uniqueTag)
     if (tag === null) return this.#nothing(from, to, 'tags')
-    const holder = await holderOf(tag, from, {
+    const holder = await holderOfTag(tag, from, {
       ask: this.#ask,
       clock: this.#clock,
       debts: this.#debts,

@@ -20,7 +20,7 @@ interface HolderDeps {
 }
 
 /** Who has one complete tag. Null: nobody whom a search would show. Undefined if an answer is missing. */
-export async function holderOf(
+export async function holderOfTag(
   tag: string,
   { uid, level }: Subscriber,
   deps: HolderDeps,
