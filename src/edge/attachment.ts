@@ -44,6 +44,8 @@ export class Attachment implements Reader, KnownReader {
   rightsChanges = -1
   /** The session has everything up to this message, or gets it as history. */
   since = 0
+  /** The last message of which the session was told on `me` although it was here, or on its way. */
+  announced = 0
   /**
    * True while nothing is pushed to the session: the messages above `since` are fetched at its own
    * pace.

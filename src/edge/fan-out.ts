@@ -191,6 +191,7 @@ export class FanOut {
         const here = this.#sessions.get(me.subscriber.sid)
         const hearsHere = here?.live === true && event.evenAttached !== true
         if (hearsHere && !mayForget(me, event)) continue
+        if (here !== undefined && what === 'msg') here.announced = event.seq ?? 0
         this.#tellPres(me, event, { uid, level: me.level, asChan }, true)
       }
     }
@@ -219,7 +220,8 @@ export class FanOut {
     if (attachment.isBehind) return
     const { subscriber, uid, asChan } = attachment
     if (subscriber.isSlow && event.seq > attachment.since) {
-      return this.#topic.behind(attachment, event)
+      this.#topic.behind(attachment, event)
+      return this.#tellMissed(attachment, event)
     }
     // A stream from a cursor is told which messages are gone, and only its own pages say that.
     if (attachment.resumes && event.seq > attachment.since + 1) {
@@ -227,6 +229,17 @@ export class FanOut {
     }
     if (!attachment.takes(event) || !this.#rights.mayRead(attachment)) return
     subscriber.deliver(frameFor(clientTopicName(this.#name, uid, asChan), asChan))
+  }
+
+  /** A stock client learns on `me` that the topic has turned to pull. That keeps its place among the news: apps believe the last number. */
+  #tellMissed(attachment: Attachment, missed: DataEvent): void {
+    const { subscriber, uid, announced } = attachment
+    if (subscriber.knowsNotices || missed.seq <= announced || !this.#rights.mayRead(attachment))
+      return
+    for (const me of this.#deps.meSessions(uid)) {
+      if (me.live && me.subscriber.sid === subscriber.sid)
+        this.#tellPres(me, newsOf(missed), attachment, true)
+    }
   }
 
   #infoTo(attachment: Attachment, event: InfoEvent): void {

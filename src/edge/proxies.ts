@@ -17,14 +17,13 @@ import type { Calls } from './calls.ts'
 import type { AskEntity } from './cards.ts'
 import type { Attached, Post, TopicMessage } from '../wire/topic-messages.ts'
 import { topicKinds, expandData } from '../wire/topic-messages.ts'
-import { newsOf } from './fan-out.ts'
 import { LostChanges } from './lost-changes.ts'
 import { LostDeletions } from './lost-deletions.ts'
 import { ProxyTopic } from './proxy-topic.ts'
 import type { ProxyDeps } from './proxy-deps.ts'
 import { pullPage } from './reads.ts'
 import { Pulls } from './pulls.ts'
-import { modeMessage, presMessage } from './render.ts'
+import { modeMessage } from './render.ts'
 import { Reports } from './reports.ts'
 import type { Subscriber, TopicRequest } from './topics.ts'
 import { WatchCalls } from './watch-calls.ts'
@@ -304,17 +303,12 @@ export class Proxies {
     this.#tellOwner(topic, [topicKinds.unwatch, topic, uid])
   }
 
-  /** Turns from push to pull. The client learns this by a notice, or by news on `me`. */
+  /** Turns from push to pull. The client learns this by a notice, or FanOut tells it on `me`. */
   #behind(topic: ProxyTopic, attachment: Attachment, missed: DataEvent | null): void {
     this.#pulls.begin(topic, attachment)
-    if (missed === null) return
-    const { subscriber, uid, asChan, level, since } = attachment
-    if (subscriber.knowsNotices) {
-      const name = clientTopicName(topic.name, uid, asChan)
-      return void subscriber.deliver(modeMessage(name, 'pull', since))
-    }
-    if (!this.isAttached(subscriber.sid, meTopic(uid))) return
-    subscriber.deliver(presMessage(topic.name, newsOf(missed), { uid, level, asChan }, true))
+    const { subscriber, uid, asChan, since } = attachment
+    if (missed !== null && subscriber.knowsNotices)
+      subscriber.deliver(modeMessage(clientTopicName(topic.name, uid, asChan), 'pull', since))
   }
 
   #dropped(topic: TopicName, { sid, uid, userAgent, isBackground }: Subscriber): void {

@@ -220,8 +220,11 @@ export class ProxyTopic {
     this.#cursor ??= seq
   }
 
-  /** A message that came before its owner knew that `uid` is here. */
+  /** A message that came before its owner knew that `uid` is here. The numbers that watchers hear must not fall. */
   tellNews(uid: UserId, message: DataEvent): void {
+    if (message.seq > this.reached) return this.receive({ kind: 'passed', seq: message.seq })
+    if (message.seq < this.#announced) return
+    this.#announced = message.seq
     this.#fanOut.presToWatchers({ ...newsOf(message), onlyUser: uid })
   }
 

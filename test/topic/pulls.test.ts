@@ -116,7 +116,9 @@ test('who is pulled is told: by notices, or by news on me; others only by the st
   await world.settle()
   expect(b.pres('pull')).toEqual([{ topic: group, what: 'pull', seq: 3 }])
   expect(b.pres('push')).toEqual([])
-  expect(c.pres('msg')).toMatchObject([{ topic: 'me', src: group, seq: 4, act: a.uid }])
+  expect(c.kept.map(([, { pres }]) => pres)).toMatchObject([
+    { topic: 'me', src: group, seq: 4, act: a.uid },
+  ])
   b.ease()
   c.ease()
   await world.settle()
