@@ -66,7 +66,7 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   if (requestHash !== undefined) s.repeats.add(uid, requestHash, hash, seq, env.now)
   if (command.files !== undefined) s.rare.attachments.add(seq, command.files)
   if (idempotencyKey === undefined) s.producers.add(uid, producer, n, seq, hash, env.now)
-  else s.rare.sentKeys.add(idempotencyKey, seq, env.now)
+  else s.rare.sentKeys.add(idempotencyKey, seq, env.now, command.sendAt !== undefined)
   const expiry = s.written(seq, head, ts, env)
   const data: TopicEvent = { kind: 'data', seq, from: uid, ts, head, content, skipSid }
   if (writtenAt !== undefined) return accepted(seq, expiry === null ? [data] : [data, expiry])

@@ -42,7 +42,8 @@ export function answerSchedule(s: TopicState, ask: ScheduleRequest, env: Env): E
         forgetFiles(s, it)
         // If the call that scheduled it comes again, it must not come back.
         const { id: key, request } = it
-        if (it.unsent === undefined) s.rare.sentKeys.add({ key, request }, s.head.seq, env.now)
+        if (it.unsent === undefined)
+          s.rare.sentKeys.add({ key, request }, s.head.seq, env.now, true)
       }
       if (gone.length === 0 || ask.admin === undefined) return respond(gone.length > 0)
       return respond(true, [audited(env, ask.admin, 'delete scheduled', s.name, `as ${ask.uid}`)])

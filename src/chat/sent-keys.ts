@@ -6,8 +6,10 @@ import { tables } from './tables.ts'
 
 /** Messages in one row. A batch rewrites the last one. */
 const pageKeys = 32
-/** Messages of a topic whose keys are remembered. Above: the oldest are forgotten before their time. */
+/** Messages of a topic whose keys are remembered, and as many scheduled ones. Above: the oldest are forgotten before their time. */
 export const maxSentKeys = 65_536
+/** The pages of scheduled messages have numbers above this. Owners up to 0.4.6 take all pages for one list. */
+const scheduledPages = 2 ** 40
 /** Approximate bytes in memory for one of them. */
 const keyBytes = 150
 const keyDigits = 16
@@ -40,12 +42,14 @@ interface Page {
 }
 
 /**
- * The idempotency keys of messages that came by the server's API. They stand in the same entry as the message, so a
+ * The idempotency keys of messages that came by the server's API, or were scheduled. They stand in the same entry as the message, so a
  * repeated call finds either both or none.
  */
 export class SentKeys {
   /** The oldest is the first. */
   readonly #pages: Page[] = []
+  /** The same for scheduled messages. Any member can make these, and must not push out the others. */
+  readonly #scheduled: Page[] = []
   readonly #byKey = new Map<string, Sent>()
   #gone: number[] = []
 
@@ -64,12 +68,14 @@ export class SentKeys {
   }
 
   /** The caller knows that the key is new. `now`: ms. */
-  add({ key, request }: IdempotencyKey, seq: number, now: number): void {
-    let page = this.#pages[this.#pages.length - 1]
+  add({ key, request }: IdempotencyKey, seq: number, now: number, wasScheduled = false): void {
+    const pages = wasScheduled ? this.#scheduled : this.#pages
+    let page = pages[pages.length - 1]
     if (page === undefined || page.sent.length === pageKeys) {
-      page = { number: (page?.number ?? 0) + 1, at: now, sent: [], dirty: false }
-      this.#pages.push(page)
-      this.#forgetOld(now)
+      const last = page?.number ?? (wasScheduled ? scheduledPages : 0)
+      page = { number: last + 1, at: now, sent: [], dirty: false }
+      pages.push(page)
+      this.#forgetOld(pages, now)
     }
     const sent = { key, request, seq }
     page.sent.push(sent)
@@ -82,21 +88,18 @@ export class SentKeys {
     const table = tables.sentKey
     for (const number of this.#gone) to.push({ table, key: numberKey(number), value: null })
     if (this.#gone.length > 0) this.#gone = []
-    for (let i = this.#pages.length - 1; this.#pages[i]?.dirty === true; i--) {
-      const page = this.#pages[i] as Page
-      page.dirty = false
-      to.push({ table, key: numberKey(page.number), value: encode(page) })
-    }
+    writeChanged(this.#pages, to)
+    writeChanged(this.#scheduled, to)
   }
 
-  #forgetOld(now: number): void {
+  #forgetOld(pages: Page[], now: number): void {
     const most = maxSentKeys / pageKeys
     for (;;) {
-      const [oldest] = this.#pages
+      const [oldest] = pages
       if (oldest === undefined) return
-      if (this.#pages.length <= most && oldest.at > now - keyKeptMs) return
-      if (this.#pages.length === 1) return // the one that was just begun
-      this.#pages.shift()
+      if (pages.length <= most && oldest.at > now - keyKeptMs) return
+      if (pages.length === 1) return // the one that was just begun
+      pages.shift()
       this.#gone.push(oldest.number)
       for (const { key } of oldest.sent) this.#byKey.delete(key)
     }
@@ -114,7 +117,16 @@ export class SentKeys {
       page.sent.push(sent)
       this.#byKey.set(key, sent)
     }
-    this.#pages.push(page)
+    const pages = number > scheduledPages ? this.#scheduled : this.#pages
+    pages.push(page)
+  }
+}
+
+function writeChanged(pages: readonly Page[], to: Write[]): void {
+  for (let i = pages.length - 1; pages[i]?.dirty === true; i--) {
+    const page = pages[i] as Page
+    page.dirty = false
+    to.push({ table: tables.sentKey, key: numberKey(page.number), value: encode(page) })
   }
 }
 

@@ -5,7 +5,7 @@ import { maxSentKeys, SentKeys } from '../../src/chat/sent-keys.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import type { Write } from '../../src/chat/outcome.ts'
-import { anna, people, team } from './world.ts'
+import { anna, ben, people, team } from './world.ts'
 
 const keyOf = (n: number): string => n.toString(16).padStart(16, '0')
 
@@ -66,3 +66,25 @@ test('the latest keys of a day are remembered, in rows that do not become more',
   expect(keys.find(keyOf(-1 >>> 0))).toMatchObject({ seq: 1e6 + 1 })
   expect(kept(rows, keys).size).toBeLessThanOrEqual(3)
 })
+
+test.for([{ kind: 'unschedule', uid: ben }, { kind: 'send-scheduled' }] as const)(
+  'what members schedule pushes out no key of a program: $kind',
+  (end) => {
+    const w = people()
+    w.run(anna, team, { kind: 'sub', create: 'grp' })
+    w.run(ben, team, { kind: 'sub' })
+    w.run(anna, team, call(1, 1))
+    const idempotencyKey = { key: keyOf(2), request: 1 }
+    const message = { uid: ben, at: w.now + 1_000, head: null, content: '1', idempotencyKey }
+    w.ask(team, { kind: 'schedule', ...message })
+    w.now += 1_000
+    w.ask(team, end)
+    const rows = [...w.rows.get(team)!.values()].filter(({ table }) => table === tables.sentKey)
+    const keys = new SentKeys(rows)
+    const known = () => [1, 2].filter((n) => keys.find(keyOf(n)) !== undefined)
+    expect(known()).toEqual([1, 2])
+    for (let n = 3; n <= maxSentKeys + 2; n++)
+      keys.add({ key: keyOf(n), request: 1 }, 2, w.now, true)
+    expect(known()).toEqual([1])
+  },
+)
