@@ -57,7 +57,7 @@ export function missedAfter(s: TopicState, member: Member, most: number): number
   return first === undefined ? seq : first[0] - 1
 }
 
-/** Times in ms. `touched`: of the last message, `updated` without R, of the joining without J; 0 for a user. `online` as in MeRow; false for a user. */
+/** Times in ms. `touched`: of the last message, `updated` without R, of the joining without J, or without R in a p2p; 0 for a user. `online` as in MeRow; false for a user. */
 export interface RowTimes {
   readonly updated: number
   readonly touched: number
@@ -67,14 +67,15 @@ export interface RowTimes {
 /**
  * When the member's row on `me` last changed: `touched` by a message, `updated` by anything else. A deletion changes what is
  * unread. Who may not read hears of neither messages nor deletions. Lists are ordered by `touched`, so after a block or a ban
- * it is a time that nobody can raise.
+ * it is a time that nobody can raise. So it is without R in a chat of two: the other one can change rights even without W.
  */
 export function timesOfRow(
-  { description, head }: TopicState,
+  { description, head, kind }: TopicState,
   member: Member,
 ): { updated: number; touched: number } {
   const updated = Math.max(description.updated, member.updated, member.marked)
   if (member.mode === 0) return { updated, touched: member.created }
-  if ((member.mode & R) === 0) return { updated, touched: updated }
+  if ((member.mode & R) === 0)
+    return { updated, touched: kind === 'p2p' ? member.created : updated }
   return { updated: Math.max(updated, head.cleared), touched: head.touched }
 }

@@ -1,5 +1,5 @@
 import type { UserId } from '../ids/user-id.ts'
-import { J, modeChange, modeText } from './access-mode.ts'
+import { J, W, modeChange, modeText } from './access-mode.ts'
 import type { Actor } from './command.ts'
 import type { Env } from './entity.ts'
 import type { ModesEvent, PresEvent } from './event.ts'
@@ -68,7 +68,14 @@ export function tellModes(
   const unblocks = (target.want & ~before.want & J) !== 0
   const own = unblocks ? { ...dacs, given: modeText(target.given) } : dacs
   d.events.push(pres('attached', 'acs', { ...common, dacs: own, onlyUser: uid }))
-  d.events.push(pres('watchers', 'acs', { ...common, dacs: own, onlyUser: uid }))
+  // Apps put a chat at the top for an `acs` on `me`. After an `upd` they only fetch its row.
+  if (uid !== actor.uid && isSilenced(t)) d.events.push(pres('watchers', 'upd', { onlyUser: uid }))
+  else d.events.push(pres('watchers', 'acs', { ...common, dacs: own, onlyUser: uid }))
+}
+
+/** True if the other one of two does not let the actor write. */
+function isSilenced({ s, actor }: Turn): boolean {
+  return s.kind === 'p2p' && ((s.members.subscribed(actor.uid)?.given ?? W) & W) === 0
 }
 
 /** Tells everybody concerned that `target` goes, or has gone. */

@@ -337,3 +337,26 @@ test.for([
     expect(ann.answer(id).code).toBe(code)
   },
 )
+
+test.each(['JRPA', 'JWPA'])(
+  'who must not write in a chat does not move it up by giving the other one %s',
+  async (mode) => {
+    const { world, clients } = await Scene.make(spread, 3)
+    const [pest, ann, friend] = [clients[0]!, clients[1]!, clients[2]!]
+    const [chat, onMe] = [p2pName(pest.uid, ann.uid), ann.beside('on-me')]
+    for (const client of [pest, ann]) await client.sub(chat)
+    await ann.ask(chat, set({ user: pest.uid, mode: 'JRPA' }))
+    await friend.sub(p2pName(friend.uid, ann.uid))
+    await onMe.me()
+    await pest.ask(chat, set({ user: ann.uid, mode }))
+    await world.settle()
+    // Stock apps put a chat at the top for an `acs` on `me`. For an `upd` they fetch its row.
+    expect([onMe.pres('acs'), onMe.pres('upd')]).toMatchObject([[], [{ src: pest.uid }]])
+    const list = await onMe.ask(meTopic(ann.uid), { kind: 'get', query: { what: ['sub'] } })
+    expect(list.sub.slice(0, 2)).toMatchObject([{ topic: friend.uid }, { acs: { given: mode } }])
+    expect(ann.pres('acs').at(-1)).toMatchObject({
+      topic: pest.uid,
+      dacs: { given: expect.stringMatching(/^-/) },
+    })
+  },
+)
