@@ -7,6 +7,7 @@ import { partitionOf } from '../ids/routing-key.ts'
 import { meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { limits } from '../limits.ts'
 import type { Clock, Metrics, Timers } from '../ports.ts'
 import { payerOf } from './addressee.ts'
 import type { Answer } from './answer.ts'
@@ -27,6 +28,7 @@ import { lightMembers, memberRows } from './member-rows.ts'
 import { findMessageAt } from './message-at.ts'
 import { searchTopic, searchTopics, unreadableTopic } from './message-search.ts'
 import type { MessageSearch } from './message-search.ts'
+import { mayUndoNews } from './news-holds.ts'
 import { neededList, readable } from './phone-apps.ts'
 import type { Proxies } from './proxies.ts'
 import { readAs, refusalIn, usualPage } from './reads.ts'
@@ -77,6 +79,8 @@ export class Answering {
   readonly #deps: AnsweringDeps
   readonly #long: LongAnswers
   readonly #lists: ListTurns
+  /** By session and topic: the end of all answers with lists or descriptions that are being written. */
+  readonly #open = new Map<string, Promise<unknown>>()
 
   constructor(deps: AnsweringDeps) {
     this.#deps = deps
@@ -127,7 +131,25 @@ export class Answering {
       giveBack = pages.keep(payer, bytesOfReactions(part.value))
       return giveBack === null ? droppedReactions : part
     })
-    return this.#writeParts(answer, waiting, page).finally(() => giveBack?.())
+    const write = (it: Answer) => this.#writeParts(it, waiting, page)
+    const written = mayUndoNews(parts, answer.search) ? this.#inOrder(answer, write) : write(answer)
+    return written.finally(() => giveBack?.())
+  }
+
+  /** No news corrects a list of an earlier stay, because the session was away. So what a `{sub}` asks for comes behind it. */
+  #inOrder(answer: Answer, write: (answer: Answer) => Promise<void>): Promise<void> {
+    const { subscriber, topic } = answer.reader
+    const key = `${subscriber.sid} ${topic}`
+    const earlier = this.#open.get(key)
+    const anew = () =>
+      write({ ...answer, until: this.#deps.clock.monotonic() + limits.requestDeadlineMs })
+    const waits = earlier !== undefined && answer.isAnswered
+    const written = waits ? this.#long.wait(subscriber, earlier).then(anew) : write(answer)
+    const all = Promise.allSettled([earlier, written]).then(() => {
+      if (this.#open.get(key) === all) this.#open.delete(key)
+    })
+    this.#open.set(key, all)
+    return written
   }
 
   async #writeParts(answer: Answer, parts: readonly ReplyPart[], page: NextPage): Promise<void> {

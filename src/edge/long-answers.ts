@@ -84,14 +84,28 @@ export class LongAnswers {
   }
 
   /** Resolves when everything is sent, or the session is gone. Rejects if a step throws. */
-  async write(to: Subscriber, steps: Steps, isStale?: IsStale): Promise<void> {
+  write(to: Subscriber, steps: Steps, isStale?: IsStale): Promise<void> {
+    return this.#counted(to, async (line, held) => {
+      while (!line.isGone && !to.hasEnded && (await this.#step(line, held, steps, isStale)));
+    })
+  }
+
+  /** An answer waits for `earlier` ones. It counts as open, but takes no step from them. */
+  wait(to: Subscriber, earlier: Promise<unknown>): Promise<void> {
+    return this.#counted(to, () => earlier)
+  }
+
+  async #counted(
+    to: Subscriber,
+    task: (line: Line, held: Held) => Promise<unknown>,
+  ): Promise<void> {
     if (to.hasEnded) return
     const line = this.#lineOf(to)
     line.count++
     const held = { bytes: 0 }
     try {
       this.#holds(line, held, limits.historyPageBytes)
-      while (!line.isGone && !to.hasEnded && (await this.#step(line, held, steps, isStale)));
+      await task(line, held)
     } finally {
       this.#holds(line, held, 0)
       line.count--

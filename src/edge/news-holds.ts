@@ -26,11 +26,9 @@ export class NewsHolds {
       this.#hold(from, request)
   }
 
-  /** These parts are still to be written. Messages undo no news, whether history or a search brings them. */
+  /** These parts are still to be written. */
   answered(from: Subscriber, request: TopicRequest, parts: readonly ReplyPart[]): void {
-    const isSearch = searchOf(request.command) !== undefined
-    if (parts.some(({ kind }) => kind === 'meta' || (kind === 'list' && !isSearch)))
-      this.#hold(from, request)
+    if (mayUndoNews(parts, searchOf(request.command))) this.#hold(from, request)
     else this.end(request)
   }
 
@@ -43,6 +41,11 @@ export class NewsHolds {
     const end = this.#proxies.get(request.topic)?.sessions.get(sid)?.holdNews(this.#timers)
     if (end !== undefined) this.#ends.set(request, [...(this.#ends.get(request) ?? []), end])
   }
+}
+
+/** Messages undo no news, whether history or a search brings them. */
+export function mayUndoNews(parts: readonly ReplyPart[], search: GetQuery['data']): boolean {
+  return parts.some(({ kind }) => kind === 'meta' || (kind === 'list' && search === undefined))
 }
 
 export function queryIn(command: Command): GetQuery | undefined {

@@ -114,6 +114,24 @@ test('what has waited is told before the session leaves, and not in its next sta
   expect(it.told()).toEqual(['acs', 'sub'])
 })
 
+test('a list of an earlier stay comes before that of the next `{sub}`', async () => {
+  const { world, admin, member, letGo } = await scene()
+  await letGo()
+  const [post, cards] = [world.post.bind(world), [] as (() => void)[]]
+  world.post = (from, to, m) =>
+    m[0] === topicKinds.entityRequest && m[2] === member.uid && m[3].kind === 'card'
+      ? cards.push(() => post(from, to, m)) > 0
+      : post(from, to, m)
+  const enter = () => admin.sub(group, { get: { what: ['sub'] } })
+  await enter()
+  await admin.ask(group, { kind: 'leave', unsub: false })
+  await member.ask(group, { kind: 'leave', unsub: true })
+  await enter()
+  for (const send of cards) send()
+  await world.settle()
+  expect(admin.got.flatMap(({ meta }) => meta?.sub.length ?? [])).toEqual([2, 1])
+})
+
 test('news of a message is dropped if the session has got a later one meanwhile', async () => {
   const it = await scene()
   it.app.send(it.me, list)
