@@ -331,7 +331,8 @@ function actorOf(from: Subscriber, { asChan }: TopicRequest, isAttached: boolean
 
 /** Changes of different members may change places: an app invites many at once. */
 function subjectOf({ sid, uid }: Subscriber, topic: string, command: Command): string | undefined {
-  const member = changedMember(command, uid)
+  const isOwn = command.kind === 'sub' && command.mode !== undefined
+  const member = isOwn ? uid : changedMember(command, uid)
   return command.kind === 'set' || member ? `${sid} ${topic} ${member ?? ''}` : undefined
 }
 

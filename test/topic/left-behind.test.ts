@@ -11,11 +11,17 @@ const give =
   (whom: 0 | 1, mode: string): Change =>
   (...users) =>
     ({ kind: 'set', sub: { user: users[whom], mode } }) as Command
+const want: Change = () => ({ kind: 'set', sub: { mode: 'JRWPASO' } })
+const enter =
+  (more = {}): Change =>
+  () => ({ kind: 'sub', ...more })
 const remove: Change = (user) => ({ kind: 'del', what: 'sub', user }) as Command
 
 test.for([
   ['the same thing', [name('one')], [name('two')], [503, 200]],
   ['the same member', [give(0, 'JRW')], [remove], [503, 200]],
+  ['the same rights by a `{sub}`', [want], [enter({ mode: 'JRO' })], [503, 200]],
+  ['nothing by a `{sub}`', [want], [enter()], [200, 200]],
   ['another member', [give(0, 'JRW')], [give(1, 'JR')], [200, 200]],
   ['nothing', [name('one'), name('two')], [], [200, 200]],
 ] as const)(
