@@ -205,7 +205,7 @@ export class Conversation implements Entity {
     const { hasHiddenMembers } = s
     if (s.live && marks !== undefined) s.times.learn(marks, env.now, env.limits)
     // A topic that is not there may be getting its messages back.
-    const expiry = s.live ? s.trim(env.now, env.limits, env.isTimeInDoubt) : null
+    const expiry = s.live ? s.trim(env.now, env) : null
     if (hasHiddenMembers) sweepMembers(t)
     const events = expiry === null ? [] : [expiry]
     return { response: s.erase() || hasHiddenMembers, events, outbox: t.d.outbox }

@@ -162,7 +162,7 @@ function setAux(t: Turn, member: Member, said: Json): CtrlPart {
     )
   }
   if (!applyChange(description, change, topicColumns)) return replies.notModified
-  const expiry = s.trim(env.now, env.limits, env.isTimeInDoubt) // what is hidden by now stays so
+  const expiry = s.trim(env.now, env) // what is hidden by now stays so
   if (expiry !== null) d.events.push(expiry)
   followLimit(s, env.writingTime)
   s.touchDescription()

@@ -2,6 +2,7 @@ import { R } from './access-mode.ts'
 import type { Env } from './entity.ts'
 import type { PresEvent } from './event.ts'
 import { keptFrom } from './retention.ts'
+import type { Retention } from './retention.ts'
 import { joinSpans, wireRanges } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import type { TopicState } from './topic-state.ts'
@@ -16,14 +17,19 @@ export function expiredIn(s: TopicState, now: number): readonly Span[] {
   return s.rareIfAny?.edits.expired(over, hidden, s.head.clear) ?? [over]
 }
 
-/** The first message that the operator's limits keep by now. After a start the sweep of an idle topic may come long after that. */
-function keptBy({ name, head, times }: TopicState, env: Env): number {
-  return keptFrom(name, head, times, env.isTimeInDoubt === true ? -Infinity : env.now, env.limits)
+/** What decides how long messages stay, besides the time. */
+export interface Keeping extends Pick<Env, 'isTimeInDoubt'> {
+  readonly limits: Retention
 }
 
-/** What members or the operator wanted to be gone by now, and no delete transaction says yet. */
+/** The first message that the operator's limits keep by `now` (ms). By a clock in doubt none is too old. */
+export function keptBy({ name, head, times }: TopicState, now: number, env: Keeping): number {
+  return keptFrom(name, head, times, env.isTimeInDoubt === true ? -Infinity : now, env.limits)
+}
+
+/** What members or the operator wanted to be gone by now, and no delete transaction says yet. The sweep of an idle topic may come late. */
 export function dueIn(s: TopicState, env: Env): readonly Span[] {
-  const [kept, expired] = [keptBy(s, env), expiredIn(s, env.now)]
+  const [kept, expired] = [keptBy(s, env.now, env), expiredIn(s, env.now)]
   return kept === s.head.kept ? expired : joinSpans([[s.head.kept, kept], ...expired])
 }
 

@@ -9,7 +9,8 @@ import { isEditing } from './edits.ts'
 import type { Env, Row } from './entity.ts'
 import { Erasing, removeMessages } from './erasing.ts'
 import type { PresEvent } from './event.ts'
-import { dueIn, expiredIn, expiryNotice } from './expiry.ts'
+import { dueIn, expiredIn, expiryNotice, keptBy } from './expiry.ts'
+import type { Keeping } from './expiry.ts'
 import { Members } from './members.ts'
 import type { Member } from './member.ts'
 import type { MediaCall } from './media-call.ts'
@@ -17,8 +18,7 @@ import type { StoredMessage } from './message-row.ts'
 import { NewMessages } from './new-messages.ts'
 import type { Write } from './outcome.ts'
 import { Producers } from './producers.ts'
-import { TimeMarks, keptFrom } from './retention.ts'
-import type { Retention } from './retention.ts'
+import { TimeMarks } from './retention.ts'
 import { RareTables } from './rare-tables.ts'
 import { Repeats } from './repeats.ts'
 import { fromJsonRow, jsonRow } from './row-bytes.ts'
@@ -181,15 +181,10 @@ export class TopicState {
   }
 
   /** Keeps the books on a message that was stored, and trims what is not kept any more. Returns what `trim` does. */
-  written(
-    seq: number,
-    head: string | null,
-    now: number,
-    env: Pick<Env, 'limits' | 'isTimeInDoubt'>,
-  ): PresEvent | null {
+  written(seq: number, head: string | null, now: number, env: Keeping): PresEvent | null {
     if (head !== null && isEditing(head)) this.rare.edits.add(seq, head)
     this.times.wrote(seq, now, this.#touchedBefore, env.limits)
-    return this.trim(now, env.limits, env.isTimeInDoubt)
+    return this.trim(now, env)
   }
 
   /** Subscribes a user, perhaps again. Messages that are no longer kept do not count as unread. */
@@ -232,11 +227,11 @@ export class TopicState {
     return { clear: isCut ? clear : Math.max(clear, trim), spans: joinSpans([[1, kept], ...spans]) }
   }
 
-  /** Hides what `limits` no longer keep, as one delete transaction for everybody. Returns the notice of what has expired, if any. */
-  trim(now: number, limits: Retention, isTimeInDoubt = false): PresEvent | null {
+  /** Hides what the limits no longer keep, as one delete transaction for everybody. Returns the notice of what has expired, if any. */
+  trim(now: number, env: Keeping): PresEvent | null {
     const { head } = this
-    const notice = isTimeInDoubt ? null : this.#expire(now)
-    const kept = keptFrom(this.name, head, this.times, isTimeInDoubt ? -Infinity : now, limits)
+    const notice = env.isTimeInDoubt === true ? null : this.#expire(now)
+    const kept = keptBy(this, now, env)
     if (kept === head.kept) return notice
     assert(kept > head.kept && kept <= head.seq + 1, 'CHAT-9', { kept, head })
     head.kept = kept

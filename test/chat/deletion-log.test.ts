@@ -225,7 +225,7 @@ test('a full log makes room, and loses nothing when what has expired is replaced
   const now = 1_800_000_000_000
   const expireOne = (at: number): void => {
     s.append({ from: anna, ts: at, head: null, content: '1' })
-    s.trim(at + 60_000, limits)
+    s.trim(at + 60_000, { limits })
   }
   s.head.seq = maxDeletions
   s.times.keepFor(60, s.head.seq + 1, now)
@@ -278,7 +278,7 @@ test('one answer does not look through all ranges, however well they join', () =
 
 test('ranges of messages that are no longer kept count as one', () => {
   const s = deletedOneByOne(odd(1, 20_000))
-  s.trim(0, { keepMessages: 1e6 - 30_001, keepMessagesS: 0 })
+  s.trim(0, { limits: { keepMessages: 1e6 - 30_001, keepMessagesS: 0 } })
   const spans = [[1, 30_002], ...odd(30_003, 4_999)]
   expect(s.deletedSince(anna, 0, Infinity)).toEqual({ clear: 20_001, spans })
 })
