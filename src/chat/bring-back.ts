@@ -7,6 +7,7 @@ import type { EntityResult, Env, Row } from './entity.ts'
 import type { Fact } from './fact.ts'
 import { leapAfter, leapRows } from './leap.ts'
 import { decodeMember, encodeMember } from './member.ts'
+import type { Member } from './member.ts'
 import { Members } from './members.ts'
 import { messageKey } from './message-row.ts'
 import { nobody } from './moderate.ts'
@@ -68,8 +69,8 @@ export type RestoreRequest =
     }
 
 /**
- * True: they are a member again. 'restricted': without rights that they have lost since. 'kept-out': they have left, or were
- * removed or banned. False: they are there, or the backup has no such member.
+ * True: they are a member again. 'restricted': without rights that they have lost since, also if they were there. 'kept-out': they
+ * have left, or were removed or banned. False: they were there, or the backup has no such member.
  */
 export type MemberBack = boolean | 'restricted' | 'kept-out'
 
@@ -223,11 +224,12 @@ export function bringBackMember(
   const saved = Members.open(rows).subscribed(uid)
   if (saved === undefined) return respond(false)
   const t: Turn = { s, actor: nobody, env, d: draft() }
+  const hasLost = ({ given }: Member): boolean => (saved.given & ~given & ~O) !== 0
   const still = s.members.subscribed(uid)
   if (still !== undefined) {
     // An account that was lost has not told its topics, and comes back with an empty list.
     listed(t, still)
-    return respond(false, t.d.outbox)
+    return respond(hasLost(still) && 'restricted', t.d.outbox)
   }
   // Who had left before they read the channel comes back only as a reader.
   const last = saved.reader ? s.members.get(uid) : s.members.get(uid)?.record
@@ -244,7 +246,7 @@ export function bringBackMember(
   s.members.touchOwn(member)
   tellModes(t, member, undefined)
   listed(t, member)
-  const response: MemberBack = member.given === (saved.given & ~O) ? true : 'restricted'
+  const response: MemberBack = hasLost(member) ? 'restricted' : true
   return { response, events: t.d.events, outbox: t.d.outbox }
 }
 

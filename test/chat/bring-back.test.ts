@@ -106,6 +106,15 @@ test('a deleted user is back, in the groups that others have kept, and with the 
   expect(w.run(ben, team, pub('hello again')).parts[0]).toMatchObject({ code: 202 })
 })
 
+test('a member who comes back with fewer rights is called restricted, also at a repetition', () => {
+  w.run(anna, team, { kind: 'set', sub: { user: ben, mode: 'JRP' } })
+  w.ask(ben, { kind: 'close', admin })
+  w.ask(ben, { kind: 'restore-account', rows: backup.get(ben)!, claimed: [], admin })
+  const rows = backup.get(team)!.filter((row) => row.table === tables.member)
+  const back = () => w.ask(team, { kind: 'restore-member', uid: ben, rows })
+  expect([back(), back()]).toEqual(['restricted', 'restricted'])
+})
+
 /** The team has so many messages. */
 function longHistory(total: number): void {
   w.shadowed = false
