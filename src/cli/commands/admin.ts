@@ -88,7 +88,7 @@ const reportsCommand: CommandModule<object, PeopleArguments & { since: number }>
         String(seq),
         time(ts),
         from,
-        reportText(content),
+        shortened(reportText(content)),
       ])
       const text = table(['number', 'time', 'from', 'says'], rows)
       await printOneOfMany(isFirst ? text : text.slice(text.indexOf('\n') + 1))
@@ -96,6 +96,14 @@ const reportsCommand: CommandModule<object, PeopleArguments & { since: number }>
     }
     if (isFirst) say(`nobody has reported anything${since > 1 ? ` since number ${since}` : ''}`)
   },
+}
+
+/** Characters of a report that are printed for people. Above: it is cut, or a few would push all others off the screen. */
+const maxReportLength = 500
+
+function shortened(text: string): string {
+  const start = Iterator.from(text).take(maxReportLength).toArray().join('')
+  return start === text ? text : `${start}… (--json shows all)`
 }
 
 type ReportPages = AsyncGenerator<MessagesPage['messages']>
