@@ -6,6 +6,7 @@ import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { Scene } from '../conformance/topic.ts'
 import { Dice } from './chaos-time.ts'
+import { RisingNumbers } from './drawn-numbers.ts'
 import { LateLinks } from './late-links.ts'
 import { Client } from './world.ts'
 import type { World, WorldNode } from './world.ts'
@@ -46,6 +47,7 @@ export async function playDrawn(
   const scene = await Scene.make({ nodes: 3, owner: 1, place: () => 1, aheadMs }, 3)
   const { world } = scene
   const late = new LateLinks(world)
+  const { falls } = RisingNumbers.of(world)
   const story = await tell(scene, dice)
   const deathsPercent = isMortal ? dice.pick([4, 8, 20]) : 0
   /** After a death apps come back: so many of the next moves are theirs. */
@@ -79,7 +81,7 @@ export async function playDrawn(
       await pass(world, 0)
     }
     await pass(world, quietMs)
-    const wrongs = [...whileCut, ...(await story.wrongs())]
+    const wrongs = [...whileCut, ...(await story.wrongs()), ...falls]
     if (wrongs.length > 0) return [...wrongs, `round ${round}: ${steps.join(', ')}`]
   }
   return []
@@ -210,6 +212,7 @@ export class App extends Client {
 
   override deliver({ json }: ServerMessage): boolean {
     const frame = JSON.parse(json)
+    RisingNumbers.of(this.#world).hear(this, frame)
     this.take(frame, this.#asked.get(frame.ctrl?.id ?? frame.meta?.id))
     return true
   }

@@ -6,6 +6,7 @@ import type { VirtualClient } from '../session/virtual-edge.ts'
 import type { Dice } from './chaos-time.ts'
 import { perNode } from './drawn-links.ts'
 import type { Move } from './drawn-links.ts'
+import { RisingNumbers } from './drawn-numbers.ts'
 import type { World } from './world.ts'
 
 /** So few that a client which reads nothing soon gets its messages by pull. */
@@ -165,7 +166,9 @@ class Socket implements AnySocket {
   }
 
   #arrive(...more: string[]): void {
-    this.#waiting.push(...this.#peer.got.map((it) => JSON.stringify(it)), ...more)
+    const { got, session } = this.#peer
+    for (const frame of got) RisingNumbers.of(this.#world).hear(session, frame)
+    this.#waiting.push(...got.map((it) => JSON.stringify(it)), ...more)
     this.#peer.pipe.received.length = 0
     if (!this.#isHeld) this.pass(Infinity)
   }
