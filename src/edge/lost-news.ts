@@ -28,7 +28,7 @@ export function tellLostNews(proxy: ProxyTopic, all: readonly MemberModes[]): vo
 
 /** Apps fetch the row after an `upd`, and count what is unread from `read`. Neither shows as news, so one too many does no harm. */
 function tellRow(proxy: ProxyTopic, modes: MemberModes): void {
-  const [uid, , , , isReader, , read = 0, at = 0] = modes
+  const [uid, want, given, , isReader, , read = 0, at = 0] = modes
   const known = proxy.known.rowOf(uid)
   if (known === null) return
   const whom = { onlyUser: uid, evenAttached: true, needs: J } as const
@@ -38,8 +38,8 @@ function tellRow(proxy: ProxyTopic, modes: MemberModes): void {
     proxy.receive(pres(isMe ? 'attached' : 'watchers', 'upd', { ...whom, ...about, at }))
     known.read = Math.min(known.read, read) // the user may have left and come back
   }
-  // The marks of readers are never told.
-  if (read > known.read && !isReader)
+  // The marks of readers are never told. Without R all counts as read, but the right may be back before this news goes.
+  if (read > known.read && !isReader && (want & given & R) !== 0)
     proxy.receive(pres('watchers', 'read', { ...whom, needs: J | R | P, seq: read }))
 }
 

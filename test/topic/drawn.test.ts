@@ -84,3 +84,7 @@ test('a sign-up is answered in time although the account that has its name does 
 test('an app shows the rights of a member although a change overtakes the word on a lost one', async () => {
   expect(await playDrawn(rosters, 848, { isSkewed: true })).toEqual([])
 })
+
+test('an app is not told that all is read because its user could not read for a while', async () => {
+  expect(await playDrawn(moderation, 57)).toEqual([])
+})
