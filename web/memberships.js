@@ -115,12 +115,14 @@
     tinode.onPresMessage = (/** @type {any} */ pres) => catchUp(tinode, pres)
     me._routePres = (/** @type {any} */ pres) => {
       const chat = tinode.cacheGetTopic(pres.src)
-      const wasBanned = chat && pres.what === 'acs' && !chat._new && !chat.acs.isJoiner('given')
+      const wasBanned = chat && ['acs', 'upd'].includes(pres.what) && !chat._new && !chat.acs.isJoiner('given')
       const isTaken = chat && pres.what === 'gone' && openChat() === chat.name && !givenUp.has(chat)
       if (pres.what === 'gone') asked.delete(pres.src)
       _routePres.call(me, pres)
       if (isTaken) sayEnded(chat) // the app has closed it
       if (wasBanned && chat.acs.isJoiner()) resume(chat)
+      // If who lifts the ban may not write, only the row has the new rights (protocol.md 4.4).
+      if (wasBanned && pres.what === 'upd') void meet(me, chat)
       if (chat?._new && !pres.tgt && ['acs', 'msg'].includes(pres.what)) void meet(me, chat)
     }
     me._processMetaSubs = (/** @type {{ topic?: string, deleted?: Date }[]} */ rows) => {

@@ -93,6 +93,20 @@ test('the open chat goes on when a ban is lifted, and not before', async () => {
   expect(joined()).toBe(1)
 })
 
+test.for([
+  ['R', 0],
+  ['JRW', 1],
+] as const)('a ban may end with an `upd`: then the row decides, here %s', async ([given, subs]) => {
+  const { me, chat, tinode, joined } = await pageWith([])
+  me._processMetaSubs([])
+  chat.setAccessMode({ want: 'JRW', given: 'N' })
+  const acs = chat.acs.copy().updateAll({ given })
+  tinode.getMeta = () => Promise.resolve([{ topic: 'grpA', acs }]).then(me._processMetaSubs)
+  me._routePres({ what: 'upd', src: 'grpA' })
+  await new Promise(setImmediate)
+  expect(joined()).toBe(subs)
+})
+
 test.for<[string, (page: { me: any; chat: any }) => void]>([
   ['is deleted', ({ me }) => me._routePres({ what: 'gone', src: 'grpA' })],
   ['has removed the user', ({ chat }) => chat._gone()], // as the SDK does at "evicted"
