@@ -141,15 +141,22 @@ export class Answering {
     const { subscriber, topic } = answer.reader
     const key = `${subscriber.sid} ${topic}`
     const earlier = this.#open.get(key)
-    const anew = () =>
-      write({ ...answer, until: this.#deps.clock.monotonic() + limits.requestDeadlineMs })
     const waits = earlier !== undefined && answer.isAnswered
-    const written = waits ? this.#long.wait(subscriber, earlier).then(anew) : write(answer)
+    const written = waits ? this.#inTurn(answer, earlier).then(write) : write(answer)
     const all = Promise.allSettled([earlier, written]).then(() => {
       if (this.#open.get(key) === all) this.#open.delete(key)
     })
     this.#open.set(key, all)
     return written
+  }
+
+  /** Gives the answer with a new deadline. It is as old as its request, and would undo news that overtook it while it waited. */
+  async #inTurn(answer: Answer, earlier: Promise<unknown>): Promise<Answer> {
+    const { subscriber, topic } = answer.reader
+    const goOn = this.#deps.proxies.get(topic)?.sessions.get(subscriber.sid)?.prolongHold()
+    await this.#long.wait(subscriber, earlier)
+    goOn?.()
+    return { ...answer, until: this.#deps.clock.monotonic() + limits.requestDeadlineMs }
   }
 
   async #writeParts(answer: Answer, parts: readonly ReplyPart[], page: NextPage): Promise<void> {

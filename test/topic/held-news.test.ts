@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
 import { HeldNews, maxHeldNews, maxHoldMs } from '../../src/edge/held-news.ts'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
+import { limits } from '../../src/limits.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
@@ -130,6 +131,25 @@ test('a list of an earlier stay comes before that of the next `{sub}`', async ()
   for (const send of cards) send()
   await world.settle()
   expect(admin.got.flatMap(({ meta }) => meta?.sub.length ?? [])).toEqual([2, 1])
+})
+
+test('news waits for a list as long as that waits for one of an earlier stay', async () => {
+  const { world, admin, member, letGo } = await scene()
+  await letGo()
+  const post = world.post.bind(world)
+  world.post = (from, to, m) =>
+    (m[0] === topicKinds.entityRequest && m[2] === member.uid && m[3].kind === 'card') ||
+    post(from, to, m)
+  const enter = () => admin.sub(group, { get: { what: ['sub'] } })
+  await enter()
+  await admin.ask(group, { kind: 'leave', unsub: false })
+  await member.ask(group, { kind: 'leave', unsub: true })
+  await enter()
+  admin.got.length = 0
+  await admin.beside('other').ask(group, { kind: 'set', sub: { mode: 'JRWASDO' } })
+  await world.settle(limits.requestDeadlineMs + maxHoldMs)
+  const told = admin.got.map(({ ctrl, meta, pres }) => ctrl?.code ?? meta?.sub.length ?? pres.what)
+  expect(told).toEqual([503, 1, 'acs'])
 })
 
 test('news of a message is dropped if the session has got a later one meanwhile', async () => {
