@@ -128,7 +128,8 @@ export class SlackMessages {
     const parts = [isHuddle ? '📞 Huddle' : (comment?.comment ?? (built || text))]
     for (const attachment of objectsIn(attachments)) parts.push(attachmentText(attachment, text))
     for (const file of files.filter(isElsewhere)) {
-      parts.push(`<${file.url_private}|${file.title ?? file.name ?? file.url_private}>`)
+      const url = withoutToken(file.url_private ?? '')
+      parts.push(`<${url}|${file.title ?? file.name ?? url}>`)
     }
     return this.text(parts.filter((it) => it !== '').join('\n'), people)
   }
@@ -174,6 +175,11 @@ function reactionsOf({
 /** Such as documents of Google, of which Slack has only the address. */
 function isElsewhere({ mode, url_private: url }: SlackFile): boolean {
   return mode === 'external' && url !== undefined
+}
+
+/** slackdump adds its `-export-token` to the address of every file. Who reads that can fetch other files of the workspace. */
+function withoutToken(url: string): string {
+  return url.replaceAll(/(?<=[?&])t=xox[^&#]*&|[?&]t=xox[^&#]*(?=#|$)/g, '')
 }
 
 /** slackdump drops `is_share`. But what shows a message to which the text, `written`, has no link is no preview. */

@@ -58,6 +58,20 @@ test('an empty address or title of a file, and a size of 0, say nothing', async 
   expect(await text(await message!.files[0]!.open())).toBe('https://slack.test/a')
 })
 
+test.each([
+  ['plan?t=xoxe-1-a', 'plan'],
+  ['plan?t=xoxp-1-a&usp=sharing#top', 'plan?usp=sharing#top'],
+  ['plan?dl=0&t=xoxc-1-a#top', 'plan?dl=0#top'],
+  ['plan?a=1&t=xoxe.xoxp-1-a&z=2', 'plan?a=1&z=2'],
+  ['film?t=90', 'film?t=90'],
+])('the link to a file elsewhere has no token of the export: %s', async (written, shown) => {
+  const files = [{ mode: 'external', url_private: `https://docs.test/${written}` }]
+  const [message] = await read([{ files }])
+  const url = `https://docs.test/${shown}`
+  const { content } = message!.text(() => undefined).done()
+  expect(content).toMatchObject({ txt: url, ent: [{ data: { url } }] })
+})
+
 test('files are found beside the days of a chat, also of another one', async () => {
   const files = ['F1', 'F2'].map((id) => ({ id, name: 'a-b?.txt' }))
   const sent = { 'lunch/attachments/F1-a-b_.txt': 'one', 'D1/attachments/F2-a-b_.txt': 'two' }
