@@ -68,3 +68,6 @@ export function filesInText(text: string, most: number): FileId[] {
   }
   return [...files]
 }
+
+/** Files that one request may list. Above: malformed. */
+export const maxAttachments = 32

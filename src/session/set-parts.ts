@@ -1,6 +1,6 @@
 import { descColumns } from '../chat/columns.ts'
 import type { Credential, SetDesc } from '../chat/command.ts'
-import { parseFileUrl } from '../ids/file-id.ts'
+import { maxAttachments, parseFileUrl } from '../ids/file-id.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { Extra } from './dispatch.ts'
 import { malformed } from './refusal.ts'
@@ -41,8 +41,6 @@ export function attachmentsOf(extra: Extra): { readonly files?: readonly FileId[
   return files.length === 0 ? {} : { files }
 }
 
-/** Files that one request may list. Above: malformed. */
-export const maxAttachments = 32
 export const tooManyFiles = malformed(`extra.attachments lists at most ${maxAttachments} files`)
 
 /** Returns `{key: value}`, or an empty object if there is no value. */

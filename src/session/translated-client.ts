@@ -1,6 +1,6 @@
 import { valueBytes } from '../chat/json-memory.ts'
 import { valuesIn } from '../wire/json-text.ts'
-import { filesInText, fileUrl } from '../ids/file-id.ts'
+import { filesInText, fileUrl, maxAttachments } from '../ids/file-id.ts'
 import type { Timers } from '../ports.ts'
 import { frameWhole } from '../wire/client-frames.ts'
 import type { Encoding } from '../edge/server-message.ts'
@@ -11,7 +11,6 @@ import type { ClientConnection, ConnectionListener } from './connection.ts'
 import { SendQueue } from './send-queue.ts'
 import type { Outlet } from './send-queue.ts'
 import type { TurnFlusher } from './turn-flusher.ts'
-import { maxAttachments } from './set-parts.ts'
 
 /**
  * Requests of one client that are not answered yet, or whose answers wait for an earlier one, and their bytes. Above: the client
