@@ -44,13 +44,6 @@ export interface KnownMessage {
   readonly reacted?: number
 }
 
-/** A file that a message will name. */
-export interface KnownFile {
-  readonly url: string
-  /** Then the cluster removes it, if no message does. */
-  readonly expires: string
-}
-
 export interface ImportKey {
   readonly id: string
   readonly key: string
@@ -206,14 +199,6 @@ export class ImportProgress {
 
   async knowGuests(chat: string, uids: readonly string[]): Promise<void> {
     await this.#write([put(`guests:${chat}`, uids)])
-  }
-
-  async file(place: string): Promise<KnownFile | undefined> {
-    return (await this.#level.get(`file:${place}`)) as KnownFile | undefined
-  }
-
-  async knowFile(place: string, { url, expires }: KnownFile): Promise<void> {
-    await this.#write([put(`file:${place}`, { url, expires })])
   }
 
   /** Undefined: it was left out, or not brought yet. */

@@ -1,12 +1,10 @@
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { imageSize } from 'image-size'
-import type { Json } from '../chat/command.ts'
 import { ApiRefused, ApiUnanswered, isKeyRefused } from './api-calls.ts'
-import type { ApiBody, ApiCalls } from './api-calls.ts'
+import type { ApiCalls } from './api-calls.ts'
 import { ArchiveUnusable, FileMissing } from './archive.ts'
 import type { OldFile } from './archive.ts'
-import type { ImportProgress, KnownFile, KnownPerson } from './import-progress.ts'
 import type { RichTextWriter } from './rich-text.ts'
 
 export interface FileOptions {
@@ -17,18 +15,23 @@ export interface FileOptions {
 
 export interface ImportedFilesDeps {
   readonly calls: Pick<ApiCalls, 'call'>
-  readonly progress: ImportProgress
   readonly options: FileOptions
-  brought(): void
   leaveOut(why: string): void
 }
 
-/** A file that the cluster may remove so soon is sent again, ms. */
-const fileMarginMs = 180_000
+/** A file in the cluster, as a message shows it. */
+interface Uploaded {
+  readonly url: string
+  readonly size: Measured['size']
+}
+
 /** Pictures of which only the bytes are known are read as a whole, to find their size. */
 const pictures = /^image\/(png|jpe?g|gif|webp)$/
 
-/** Uploads the files of messages. */
+/**
+ * Uploads the files of messages. No run takes the uploads of an earlier one: its export may have had other files in their places,
+ * and the cluster may have removed them.
+ */
 export class ImportedFiles {
   readonly #deps: ImportedFilesDeps
 
@@ -36,66 +39,68 @@ export class ImportedFiles {
     this.#deps = deps
   }
 
-  /** If the file can never be had or is refused, its name stays. No later run can add it, so other failures end this one, and so does a quota. */
-  async bring(
-    file: OldFile,
-    place: string,
-    by: KnownPerson,
-    to: RichTextWriter,
-    attachments: string[],
-    isRepeated = false,
-  ): Promise<void> {
-    const { name, type } = file
-    const missing = (why: string): void => {
-      this.#deps.leaveOut(`files: ${why}`)
-      if (!to.isEmpty) to.text('\n')
-      to.text(`📎 ${name}`)
-    }
-    if (!this.#deps.options.withFiles) return missing('not asked for')
+  /** Adds its files to a message of the user `by`, and returns its attachments. Of a file that is left out the name stays. */
+  async bring(files: readonly OldFile[], by: string, to: RichTextWriter): Promise<string[]> {
+    const uploads = new Map<number, Uploaded | undefined>()
+    for (const [i, file] of files.entries()) uploads.set(i, await this.#upload(file, by))
+    for (const [i, file] of files.entries()) write(file, uploads.get(i), to)
+    return [...uploads.values()].flatMap((it) => it?.url ?? [])
+  }
+
+  /** Undefined: it can never be had, or is refused. No later run can add it, so other failures end this one, and so does a quota. */
+  async #upload(file: OldFile, by: string, isRepeated = false): Promise<Uploaded | undefined> {
+    const { calls, options } = this.#deps
+    if (!options.withFiles) return this.#leaveOut('not asked for')
     try {
       const { size, ...source } = await measured(file)
-      const { url } = await this.#upload(place, `/v1/users/${by.uid}/files`, { type, ...source })
-      attachments.push(url)
-      const data: { [key: string]: Json } = { mime: type, name, ref: url }
-      if (size === undefined) to.file('EX', data)
-      else to.file('IM', { ...data, ...size })
-      this.#deps.brought()
+      const body = { file: { type: file.type, ...source } }
+      const { url } = await calls.call<{ url: string }>('POST', `/v1/users/${by}/files`, body)
+      return { url, size }
     } catch (error) {
       if (isKeyRefused(error)) throw error
       // A source that breaks off looks like a silent node. The file is at fault only if it fails again after a node has answered.
       if (error instanceof ApiUnanswered && !isRepeated) {
         await this.#untilAnswer(by)
-        return this.bring(file, place, by, to, attachments, true)
+        return this.#upload(file, by, true)
       }
-      const { message: why } = error as Error
+      const cause = error as Error
       const isFull = error instanceof ApiRefused && error.error === 'quota'
-      const isFinal = error instanceof FileMissing || (error instanceof ApiRefused && !isFull)
-      if (isFinal || this.#deps.options.skipFailingFiles === true) return missing(why)
+      if (error instanceof FileMissing || (error instanceof ApiRefused && !isFull))
+        return this.#leaveOut(cause.message)
+      if (error instanceof ArchiveUnusable) return this.#skip(file, cause, 'Or') // that one names its cure
       const first = isFull ? 'Raise file-quota-per-user or file-quota' : 'Try again later'
-      const or = error instanceof ArchiveUnusable ? 'Or' : `${first}, or` // that one names its cure
-      const cure = `${or} go on without such files: --skip-failing-files`
-      throw new Error(`the file ${JSON.stringify(name)} did not come: ${why}. ${cure}`, {
-        cause: error,
-      })
+      return this.#skip(file, cause, `${first}, or`)
     }
   }
 
+  /** Throws unless the operator has allowed it. `or`: what else they can do. */
+  #skip({ name }: OldFile, cause: Error, or: string): undefined {
+    if (this.#deps.options.skipFailingFiles === true) return this.#leaveOut(cause.message)
+    const cure = `${or} go on without such files: --skip-failing-files`
+    throw new Error(`the file ${JSON.stringify(name)} did not come: ${cause.message}. ${cure}`, {
+      cause,
+    })
+  }
+
+  #leaveOut(why: string): undefined {
+    this.#deps.leaveOut(`files: ${why}`)
+  }
+
   /** Throws ApiUnanswered. A refusal is an answer. */
-  async #untilAnswer({ uid }: KnownPerson): Promise<void> {
+  async #untilAnswer(uid: string): Promise<void> {
     await this.#deps.calls.call('GET', `/v1/users/${uid}`).catch((error: unknown) => {
       if (!(error instanceof ApiRefused)) throw error
     })
   }
+}
 
-  /** The cluster knows a message again only if it names the same file. */
-  async #upload(place: string, path: string, file: ApiBody['file'] & {}): Promise<KnownFile> {
-    const { calls, progress } = this.#deps
-    const known = await progress.file(place)
-    if (known !== undefined && Date.parse(known.expires) > Date.now() + fileMarginMs) return known
-    const stored = await calls.call<KnownFile>('POST', path, { file })
-    await progress.knowFile(place, stored)
-    return stored
+function write({ name, type }: OldFile, uploaded: Uploaded | undefined, to: RichTextWriter): void {
+  if (uploaded === undefined) {
+    to.text(`${to.isEmpty ? '' : '\n'}📎 ${name}`)
+    return
   }
+  const { url, size } = uploaded
+  to.file(size === undefined ? 'EX' : 'IM', { mime: type, name, ref: url, ...size })
 }
 
 interface Measured {

@@ -15,7 +15,7 @@ import { RichTextWriter } from './rich-text.ts'
 import { fateOf, RolledBack } from './rolled-back.ts'
 import { someAtOnce } from '../limits.ts'
 import { storedBefore, storedUnnoted } from './stored-before.ts'
-import type { BroughtMessage } from './stored-before.ts'
+import type { BroughtMessage, UnnotedMessage } from './stored-before.ts'
 
 export interface ImportDeps {
   readonly archive: Archive
@@ -89,11 +89,7 @@ export class Importer {
       people: this.#people,
       leaveOut: (why) => this.#leaveOut(why),
     })
-    this.#files = new ImportedFiles({
-      ...deps,
-      brought: () => void this.#report.files++,
-      leaveOut: (why) => this.#leaveOut(why),
-    })
+    this.#files = new ImportedFiles({ ...deps, leaveOut: (why) => this.#leaveOut(why) })
     this.#reactions = new ImportedReactions({
       calls: deps.calls,
       people: this.#people,
@@ -248,6 +244,7 @@ export class Importer {
     firstNew: number,
   ): Promise<BroughtMessage | undefined> {
     const { by, topic, isStranger } = this.#placeOf(chat, group, author, message)
+    const sent = { chat: chat.id, topic, from: by.uid, at: message.at }
     const text = message.text(this.#mentions)
     const { root, reply } = await this.#threadOf(chat, message)
     const to = new RichTextWriter()
@@ -257,35 +254,14 @@ export class Importer {
     }
     if (isStranger) to.styled('ST', () => to.text(author.name)).text('\n')
     to.add(text)
-    const attachments: string[] = []
-    for (const [i, file] of message.files.entries()) {
-      const place = `${chat.id}\0${message.id}\0${i}`
-      await this.#files.bring(file, place, by, to, attachments)
-    }
-    if (to.isEmpty) {
+    if (to.isEmpty && message.files.length === 0) {
       this.#leaveOut('messages without text')
       return undefined
     }
-    const ts = new Date(message.at).toISOString()
-    const sent = { chat: chat.id, topic, from: by.uid, at: message.at }
-    const send = (written: RichTextWriter, attempt = ''): Promise<BroughtMessage> => {
-      const { content, head } = written.done()
-      const json = { from: by.uid, content, head: { ...head, ...reply }, attachments, ts }
-      const key = this.#key(`${chat.id} ${message.id}${attempt}`)
-      return this.#api
-        .call<BroughtMessage>('POST', `/v1/topics/${topic}/messages`, { json, key })
-        .catch((error: unknown) => storedBefore(this.#deps, sent, error))
-    }
-    const sendPlain = async (error: unknown): Promise<BroughtMessage> => {
-      if (!(error instanceof ApiRefused) || error.status !== 413) throw error
-      const plain = await send(to.withoutFormats(), ' plain')
-      this.#leaveOutOf(chat, message, 'formats and links of large messages')
-      return plain
-    }
     try {
       // Messages of a chat go one by one, so only the first of this run can have been under way in the last.
-      const found = firstNew === Infinity ? await storedUnnoted(this.#deps, sent) : undefined
-      const stored = found ?? (await send(to).catch(sendPlain))
+      const found = firstNew === Infinity ? await this.#findUnnoted(message, sent) : undefined
+      const stored = found ?? (await this.#send(chat, message, sent, to, reply))
       this.#report.messages++
       if (message.hasReplies) {
         const { seq } = stored
@@ -297,6 +273,48 @@ export class Importer {
       this.#leaveOutOf(chat, message, `messages: ${error.message}`)
       return undefined
     }
+  }
+
+  /** It has its files. To upload them again would take quota, and could fail. */
+  async #findUnnoted(
+    { files }: OldMessage,
+    sent: UnnotedMessage,
+  ): Promise<BroughtMessage | undefined> {
+    const found = await storedUnnoted(this.#deps, sent)
+    if (found === undefined) return undefined
+    this.#report.files += found.files
+    const lacking = files.length - found.files
+    if (lacking > 0) this.#leaveOut('files: the run before went on without them', lacking)
+    return found
+  }
+
+  /** With its files. `to` has the rest of it. */
+  async #send(
+    chat: Chat,
+    message: OldMessage,
+    sent: UnnotedMessage,
+    to: RichTextWriter,
+    reply: object | undefined,
+  ): Promise<BroughtMessage> {
+    const { from, topic, at } = sent
+    const attachments = await this.#files.bring(message.files, from, to)
+    const ts = new Date(at).toISOString()
+    const send = (written: RichTextWriter, attempt = ''): Promise<BroughtMessage> => {
+      const { content, head } = written.done()
+      const json = { from, content, head: { ...head, ...reply }, attachments, ts }
+      const key = this.#key(`${chat.id} ${message.id}${attempt}`)
+      return this.#api
+        .call<BroughtMessage>('POST', `/v1/topics/${topic}/messages`, { json, key })
+        .catch((error: unknown) => storedBefore(this.#deps, sent, error))
+    }
+    const stored = await send(to).catch(async (error: unknown) => {
+      if (!(error instanceof ApiRefused) || error.status !== 413) throw error
+      const plain = await send(to.withoutFormats(), ' plain')
+      this.#leaveOutOf(chat, message, 'formats and links of large messages')
+      return plain
+    })
+    this.#report.files += attachments.length
+    return stored
   }
 
   /** An export of some days may lack a message that had no answers in an earlier one. Then only its number is known. */

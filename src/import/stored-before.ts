@@ -10,13 +10,28 @@ export interface BroughtMessage {
   readonly seq: number
 }
 
+/** One that an earlier run has sent. */
+interface FoundMessage extends BroughtMessage {
+  readonly from: string
+  /** How many it shows. */
+  readonly files: number
+}
+
+/** As the API lists it. */
+interface Listed {
+  readonly seq: number
+  readonly ts: string
+  readonly from: string
+  readonly content: { readonly ent?: readonly { readonly tp?: string }[] } | null
+}
+
 interface StoredDeps {
   readonly calls: Pick<ApiCalls, 'call'>
   readonly progress: ImportProgress
 }
 
 /** A message that the progress does not know. */
-interface Sent {
+export interface UnnotedMessage {
   /** As the progress calls it. */
   readonly chat: string
   /** As its author names it. */
@@ -31,8 +46,8 @@ interface Sent {
  */
 export async function storedUnnoted(
   deps: StoredDeps,
-  sent: Sent,
-): Promise<BroughtMessage | undefined> {
+  sent: UnnotedMessage,
+): Promise<FoundMessage | undefined> {
   try {
     const found = await firstUnnoted(deps, sent)
     return found?.from === sent.from ? found : undefined
@@ -48,7 +63,7 @@ export async function storedUnnoted(
  */
 export async function storedBefore(
   deps: StoredDeps,
-  sent: Sent,
+  sent: UnnotedMessage,
   refusal: unknown,
 ): Promise<BroughtMessage> {
   if (!(refusal instanceof ApiRefused) || refusal.error !== 'key-of-another-request') throw refusal
@@ -60,8 +75,8 @@ export async function storedBefore(
 /** The first message of that millisecond, behind those that the progress knows. */
 async function firstUnnoted(
   { calls, progress }: StoredDeps,
-  { chat, topic: said, from, at }: Sent,
-): Promise<(BroughtMessage & { readonly from: string }) | undefined> {
+  { chat, topic: said, from, at }: UnnotedMessage,
+): Promise<FoundMessage | undefined> {
   const resolved = resolveTopic(said, from as UserId)
   if (!('name' in resolved)) return undefined
   const ts = new Date(at).toISOString()
@@ -69,9 +84,9 @@ async function firstUnnoted(
   const start = upTo?.at === at ? `after=${await progress.lastSeq(chat)}` : `since=${ts}`
   // A guest of a group cannot read it, but its owner can.
   const reader = said.startsWith('grp') ? '' : `&as=${from}`
-  type Listed = { readonly seq: number; readonly ts: string; readonly from: string }
   const path = `/v1/topics/${said}/messages?${start}&limit=1${reader}`
   const [found] = (await calls.call<{ readonly messages: readonly Listed[] }>('GET', path)).messages
   if (found === undefined || Date.parse(found.ts) !== at) return undefined
-  return { topic: resolved.name, seq: found.seq, from: found.from }
+  const files = found.content?.ent?.filter(({ tp }) => tp === 'IM' || tp === 'EX').length ?? 0
+  return { topic: resolved.name, seq: found.seq, from: found.from, files }
 }

@@ -26,10 +26,10 @@ export const maxMembers = 12
 export let folder: string
 
 /** Gives the test file that calls it a node of its own to import into. */
-export function withOwnNode(): void {
+export function withOwnNode(more = {}): void {
   folder = mkdtempSync(join(tmpdir(), 'import-rights-'))
   beforeAll(async () => {
-    const options = { 'max-subscriber-count': maxMembers }
+    const options = { 'max-subscriber-count': maxMembers, ...more }
     node = await startNode({ data: join(folder, 'node'), options })
     key = await node.newAppKey()
     api = new ApiClient(node.api, key)
@@ -97,6 +97,17 @@ export async function inApp<T>(
   } finally {
     client.close()
   }
+}
+
+/** What a download gives: the text, or the status of a refusal. Without a user: to somebody who has not logged in. */
+export async function fetched(url: string, user?: string): Promise<string | number> {
+  const headers: Record<string, string> = { 'x-tinode-apikey': node.apiKey }
+  if (user !== undefined)
+    headers['x-tinode-auth'] =
+      `Token ${(await api.post(`/v1/users/${user}/tokens`, {})).body.token}`
+  const answer = await fetch(`http://${node.client}${url}`, { headers })
+  const text = await answer.text()
+  return answer.ok ? text : answer.status
 }
 
 /** Whether the user gets into the group. */

@@ -205,8 +205,9 @@ test('an import that ends anywhere goes on, and nothing is there twice or missin
     let isDead = false
     return {
       async call(method, path, body) {
-        // Changes of members and writers have a new key in each run.
-        const call = `${method} ${path} ${JSON.stringify(method === 'POST' ? body : body?.json)}`
+        // In each run changes of members and writers have a new key, and files a new address.
+        const sent = `${method} ${path} ${JSON.stringify(method === 'POST' ? body : body?.json)}`
+        const call = sent.replaceAll(/\/v0\/file\/s\/[^"]+/g, 'a file')
         const times = seen.get(call) ?? 0
         if (!isDead) seen.set(call, times + 1)
         const isLast = !isDead && times < 2

@@ -27,13 +27,12 @@ async function messagesIn(topic: string | undefined): Promise<unknown> {
   return (await api.get(`/v1/topics/${topic}/messages`)).body.messages
 }
 
-/** The run ends when a message with a file is stored, and the next one comes so late that it uploads the file again. */
+/** The run ends when a message with a file is stored. */
 const endingBehindFile: Meddle = (calls) => ({
   async call(method, path, body) {
     const answer = await calls.call<never>(method, path, body)
     if (JSON.stringify(body?.json ?? {}).includes('a.txt')) throw new Error('killed')
-    const expires = new Date().toISOString()
-    return path.endsWith('/files') ? ({ ...(answer as object), expires } as never) : answer
+    return answer
   },
 })
 
@@ -41,26 +40,23 @@ test.each([
   ['group', 'channels.json', '1609500001.0'],
   ['pair', 'dms.json', '1609500001.0'],
   ['instant', 'channels.json', '1609500000.0001'],
-])(
-  'a message under way is known again although its file is another: %s',
-  async (name, list, ts) => {
-    const files = exported(
-      name,
-      list,
-      say(0, `${name}1`),
-      say(1, `${name}1`, { ts, thread_ts: ts, ...withFile, ...likedBy(`${name}2`) }),
-      say(2, `${name}2`, { thread_ts: ts }),
-    )
-    await expect(bring(name, files, {}, endingBehindFile)).rejects.toThrow('killed')
-    const here = await bring(name, files)
-    expect(await messagesIn(here[`C${name}`])).toMatchObject([
-      { seq: 1 },
-      { seq: 2, react: [{ val: '👍' }] },
-      { seq: 3, head: { reply: ':2' } },
-    ])
-    expect(report.leftOut).toEqual(new Map())
-  },
-)
+])('a message under way is known again, with its file: %s', async (name, list, ts) => {
+  const files = exported(
+    name,
+    list,
+    say(0, `${name}1`),
+    say(1, `${name}1`, { ts, thread_ts: ts, ...withFile, ...likedBy(`${name}2`) }),
+    say(2, `${name}2`, { thread_ts: ts }),
+  )
+  await expect(bring(name, files, {}, endingBehindFile)).rejects.toThrow('killed')
+  const here = await bring(name, files)
+  expect(await messagesIn(here[`C${name}`])).toMatchObject([
+    { seq: 1 },
+    { seq: 2, react: [{ val: '👍' }] },
+    { seq: 3, head: { reply: ':2' } },
+  ])
+  expect(report.leftOut).toEqual(new Map())
+})
 
 test('such a message may be the only one of its chat', async () => {
   const files = exported('only', 'dms.json', say(0, 'only1', { ...withFile, ...likedBy('only2') }))
