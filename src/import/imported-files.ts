@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { imageSize } from 'image-size'
+import { maxAttachments } from '../ids/file-id.ts'
 import { ApiRefused, ApiUnanswered, isKeyRefused } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
 import { ArchiveUnusable, FileMissing } from './archive.ts'
@@ -42,7 +43,12 @@ export class ImportedFiles {
   /** Adds its files to a message of the user `by`, and returns its attachments. Of a file that is left out the name stays. */
   async bring(files: readonly OldFile[], by: string, to: RichTextWriter): Promise<string[]> {
     const uploads = new Map<number, Uploaded | undefined>()
-    for (const [i, file] of files.entries()) uploads.set(i, await this.#upload(file, by))
+    let count = 0
+    for (const [i, file] of files.entries()) {
+      if (count === maxAttachments) this.#leaveOut(`a message has ${maxAttachments} at most`)
+      else uploads.set(i, await this.#upload(file, by))
+      if (uploads.get(i) !== undefined) count++
+    }
     for (const [i, file] of files.entries()) write(file, uploads.get(i), to)
     return [...uploads.values()].flatMap((it) => it?.url ?? [])
   }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { maxAttachments } from '../../src/ids/file-id.ts'
 import { ApiRefused } from '../../src/import/api-calls.ts'
 import type { ApiCalls } from '../../src/import/api-calls.ts'
 import { api, bring, fetched, people, report, say, withOwnNode } from './import-node.ts'
@@ -86,6 +87,14 @@ test('a message that was stored unnoted needs no quota for its files again', asy
   expect(await filesIn(here, 'stored')).toEqual([sent])
   expect(report).toMatchObject({ messages: 1, files: 1 })
   expect([...report.leftOut.values()]).toEqual([1])
+})
+
+test('a message with too many files comes with the names of the last', async () => {
+  const most = Array.from({ length: maxAttachments }, (_, i) => [`f${i}`, `${i}`])
+  const sent = { gone: null, ...Object.fromEntries(most), more: 'x' }
+  const here = await bring('many', exported('many', sent))
+  expect(await filesIn(here, 'many')).toEqual([{ ...sent, more: null }])
+  expect(report.files).toBe(maxAttachments)
 })
 
 test('the files of a refused message do not count as brought', async () => {
