@@ -24,8 +24,20 @@ export interface ImportedFilesDeps {
 interface Uploaded {
   readonly url: string
   readonly size: Measured['size']
+  /** A message that is sent later could come when the cluster has removed it, ms since 1970. */
+  readonly goodUntil: number
 }
 
+interface UploadAnswer {
+  readonly url: string
+  readonly expires: string
+}
+
+/** So long the attempts to send a message may take, ms. */
+const marginMs = 180_000
+/** So long an upload is good in any case, ms: `file-grace-s` may be below the margin, or this clock ahead. */
+const leastGoodMs = 30_000
+const waited = 'it has waited too long for the other files of its message'
 /** Pictures of which only the bytes are known are read as a whole, to find their size. */
 const pictures = /^image\/(png|jpe?g|gif|webp)$/
 
@@ -49,7 +61,15 @@ export class ImportedFiles {
       else uploads.set(i, await this.#upload(file, by))
       if (uploads.get(i) !== undefined) count++
     }
-    for (const [i, file] of files.entries()) write(file, uploads.get(i), to)
+    // A file waits for the others of its message, and nothing names it meanwhile.
+    const isStale = (i: number): boolean => Date.now() > (uploads.get(i)?.goodUntil ?? Infinity)
+    for (const [i, file] of files.entries()) {
+      if (isStale(i)) uploads.set(i, await this.#upload(file, by))
+    }
+    for (const [i, file] of files.entries()) {
+      if (isStale(i)) uploads.set(i, this.#skip(file, new Error(waited), 'Raise file-grace-s, or'))
+      write(file, uploads.get(i), to)
+    }
     return [...uploads.values()].flatMap((it) => it?.url ?? [])
   }
 
@@ -60,8 +80,9 @@ export class ImportedFiles {
     try {
       const { size, ...source } = await measured(file)
       const body = { file: { type: file.type, ...source } }
-      const { url } = await calls.call<{ url: string }>('POST', `/v1/users/${by}/files`, body)
-      return { url, size }
+      const { url, expires } = await calls.call<UploadAnswer>('POST', `/v1/users/${by}/files`, body)
+      const goodUntil = Math.max(Date.parse(expires) - marginMs, Date.now() + leastGoodMs)
+      return { url, size, goodUntil }
     } catch (error) {
       if (isKeyRefused(error)) throw error
       // A source that breaks off looks like a silent node. The file is at fault only if it fails again after a node has answered.
