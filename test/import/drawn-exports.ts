@@ -1,4 +1,6 @@
-import type { Archive, Chat, OldMessage } from '../../src/import/archive.ts'
+import { Readable } from 'node:stream'
+import { lacking } from '../../src/import/archive.ts'
+import type { Archive, Chat, OldFile, OldMessage } from '../../src/import/archive.ts'
 import { RichTextWriter } from '../../src/import/rich-text.ts'
 import type { Dice } from '../topic/chaos-time.ts'
 
@@ -54,7 +56,17 @@ function drawMessages(dice: Dice, authors: readonly string[]): OldMessage[] {
     text: () => new RichTextWriter().text(`old ${i}`),
     hasReplies: i === 0,
     ...(i > 0 && dice.chance(30) && { replyTo: 'm0' }),
-    files: [],
+    files: ['a', 'b'].filter(() => dice.chance(25)).map((it) => drawFile(dice, `${it}${i}`)),
     reactions: authors.filter(() => dice.chance(15)).map((from) => ({ from, name: 'tada' })),
   }))
+}
+
+/** Its content is its name, and can be read without a wait. */
+function drawFile(dice: Dice, name: string): OldFile {
+  const open = async (): Promise<Readable> => {
+    const content = new Readable({ objectMode: true, read() {} })
+    content.push(name)
+    return content
+  }
+  return { name, type: 'text/plain', ...(dice.chance(20) ? lacking('gone') : { open }) }
 }

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { JsonText } from '../../src/api/operation.ts'
 import { bodyOf, Problem } from '../../src/api/problem.ts'
 import type { MeRow } from '../../src/chat/ask.ts'
+import { fileIdBytes, fileIdFromBytes, fileUrl } from '../../src/ids/file-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { ApiRefused } from '../../src/import/api-calls.ts'
 import type { ApiBody } from '../../src/import/api-calls.ts'
@@ -21,6 +22,7 @@ import type { Exports } from './drawn-exports.ts'
 
 const never = new Promise<never>(() => {})
 const sum = (counts: readonly number[]): number => counts.reduce((a, b) => a + b, 0)
+const filesOf = (messages: readonly OldMessage[]) => messages.flatMap(({ files }) => files)
 let folders = 0
 
 /** A cluster, as programs reach it. */
@@ -29,6 +31,8 @@ class Cluster {
   brokenPercent = 0
   readonly world: World
   readonly dice: Dice
+  /** Who has uploaded what, by its address. These nodes keep no files; `files.test.ts` has one that does. */
+  readonly uploads = new Map<string, string>()
   readonly #apis: Apis
   /** Some are random, and a seed must always mean the same run. */
   readonly #keys = new Map<string, string>()
@@ -44,7 +48,7 @@ class Cluster {
   }
 
   /** Null: no answer, or one after which to try again. Rejects with ApiRefused. */
-  attempt(line: string, { json, key }: ApiBody = {}): Promise<object | null> {
+  attempt(line: string, { json, key, file }: ApiBody = {}): Promise<object | null> {
     const node = this.dice.pick(this.world.nodes)
     const header = key && this.#keys.getOrInsert(key, `key ${this.#keys.size}`)
     return new Promise((resolve, reject) => {
@@ -54,7 +58,10 @@ class Cluster {
       if (isBroken) this.world.time.after(this.dice.pick([0, 100]), lose)
       // A request may lie in a proxy, or before a node that stands still.
       void this.pause(this.dice.pick(isBroken ? [0, 150, 300, 1_000] : [0, 0, 40]))
-        .then(() => (node.isDead ? null : this.#apis.call(node.index, line, json, header)))
+        .then(() => {
+          if (node.isDead) return null
+          return file ? this.#keep(line, file) : this.#apis.call(node.index, line, json, header)
+        })
         .then(
           (it) => isBroken || resolve(it instanceof JsonText ? JSON.parse(it.text) : it),
           (error: unknown) => {
@@ -65,6 +72,15 @@ class Cluster {
         )
         .finally(() => node.sockets.delete(lose))
     })
+  }
+
+  async #keep(line: string, file: ApiBody['file'] & {}): Promise<object> {
+    const content: string = (await file.open()).read()
+    const id = Buffer.alloc(fileIdBytes)
+    id.writeUInt32BE(this.uploads.size)
+    const url = fileUrl(fileIdFromBytes(id), 'txt')
+    this.uploads.set(url, `${content} of ${line.split('/')[3]}`)
+    return { url, expires: '9999-01-01T00:00:00Z' }
   }
 
   /** While all links work. */
@@ -101,7 +117,7 @@ class Run {
     const progress = new Proxy(new ImportProgress(folder), {
       get: (it: any, name) => (this.isBrokenOff ? () => never : it[name].bind(it)),
     })
-    const options = { sameLogins: false, withFiles: false }
+    const options = { sameLogins: false, withFiles: true }
     const importer = new Importer({ archive, calls: { call }, progress, options, shown() {} })
     const end = (how: ImportReport | Error) => (this.ended = how)
     this.done = importer.run().then(end, end)
@@ -120,8 +136,10 @@ interface SeenChat {
 async function chatsIn(cluster: Cluster, { chats }: Archive, folder: string): Promise<SeenChat[]> {
   const progress = new ImportProgress(folder)
   const people = [...(await progress.people())]
+  const withFiles = (key: string, it: any): unknown =>
+    key === 'ref' ? cluster.uploads.get(it) : it
   const named = (it: unknown): string =>
-    people.reduce((text, [id, { uid }]) => text.replaceAll(uid, id), JSON.stringify(it))
+    people.reduce((text, [id, { uid }]) => text.replaceAll(uid, id), JSON.stringify(it, withFiles))
   const seen: SeenChat[] = []
   for (const { id } of chats) {
     const { topic = '' } = await progress.chat(id)
@@ -222,6 +240,8 @@ class Import {
         wrongs.push(`${what}: ${JSON.stringify(is)}, and not ${JSON.stringify(should)}`)
     }
     const brought: OldMessage[] = []
+    /** A file that the export lacks is told, although the cluster then refuses its message. */
+    const refused: OldMessage[] = []
     let lacking = 0
     for (const [i, { messages, ...rest }] of found.entries()) {
       const { messages: all, ...dueRest } = due[i]!
@@ -238,6 +258,7 @@ class Import {
       brought.push(
         ...listed.slice(0, old.length).filter((it) => !this.#known.messages.includes(it)),
       )
+      refused.push(...listed.slice(old.length))
       lacking += all.length - old.length
     }
     for (const [id, { uid, password }] of await this.#progress.people()) {
@@ -245,14 +266,15 @@ class Import {
       compare(id, (await cluster.read(`/v1/users/${uid}`)).state, isOut ? 'susp' : 'ok')
     }
     const { done: _, leftOut, ...counts } = report
-    const left = [...leftOut].map(([why, count]) => (why.startsWith('messages') ? count : NaN))
+    const left = [...leftOut].map(([why, count]) => (/^(messages|files)/.test(why) ? count : NaN))
+    lacking += filesOf([...brought, ...refused]).filter(({ lack }) => lack).length
     compare(`left out (${[...leftOut.keys()].join()})`, sum(left), lacking)
     compare('the summary', counts, {
       people: later.people.length - this.#known.people,
       chats: later.chats.length,
       messages: brought.length,
       reactions: sum(brought.map(({ reactions }) => reactions.length)),
-      files: 0,
+      files: filesOf(brought).filter(({ lack }) => !lack).length,
     })
     return wrongs
   }
