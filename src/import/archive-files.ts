@@ -1,4 +1,4 @@
-import { createReadStream, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { open, readdir } from 'node:fs/promises'
 import { join, relative, sep } from 'node:path'
 import { Readable } from 'node:stream'
@@ -8,7 +8,7 @@ import { crc32 } from 'node:zlib'
 import type { Entry, ZipFile } from 'yauzl'
 import yauzl from 'yauzl'
 import { encodingOf } from '../config/edited-file.ts'
-import { asError } from '../errors.ts'
+import { asError, isOutOfDescriptors } from '../errors.ts'
 import { ArchiveUnusable } from './archive.ts'
 import { ZipReader } from './zip-reader.ts'
 
@@ -94,9 +94,21 @@ async function folder(path: string): Promise<ArchiveFiles> {
   const placeOf = (name: string): string => places.get(name) ?? join(path, name)
   return {
     names: namesIn(places),
-    open: async (name) => createReadStream(placeOf(name)),
+    open: (name) => openInFolder(placeOf(name)),
     sizeOf: (name) => statSync(placeOf(name)).size,
     close: () => undefined,
+  }
+}
+
+/** Throws ArchiveUnusable. With the code of the system's error, `ApiCalls` would take it for that of a node, and try for minutes. */
+async function openInFolder(place: string): Promise<Readable> {
+  try {
+    return (await open(place)).createReadStream()
+  } catch (error) {
+    if (isOutOfDescriptors(error)) throw error // that passes
+    throw new ArchiveUnusable(
+      `${place} cannot be read: ${asError(error).message}. Let this user read it, and try again`,
+    )
   }
 }
 

@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, expect, test } from 'vitest'
+import { openArchive } from '../../src/import/archive-files.ts'
+import { ArchiveUnusable } from '../../src/import/archive.ts'
 import { readArchive } from '../../src/import/read-archive.ts'
 import { mattermostLines, writeFolder, writeZip } from './old-exports.ts'
 import type { ExportFiles } from './old-exports.ts'
@@ -102,6 +104,15 @@ test('a private channel stays private, also in the list of the open ones', async
   const archive = await readArchive(writeZip(join(folder, 'private'), files), folder)
   await archive.close()
   expect(archive.chats).toMatchObject([{ isOpen: false }, { isOpen: true }])
+})
+
+test('a file of a folder that cannot be opened is named, and not taken for a silent node', async () => {
+  const path = writeFolder(join(folder, 'unreadable'), { 'plan.pdf': 'a plan' })
+  const files = await openArchive(path)
+  rmSync(join(path, 'plan.pdf')) // root may read a file without rights
+  const read = files.open('plan.pdf').then(text)
+  await expect(read).rejects.toThrow(ArchiveUnusable)
+  await expect(read).rejects.toThrow('plan.pdf cannot be read: ENOENT')
 })
 
 test('a file of Mattermost by itself is refused with the cure', async () => {
