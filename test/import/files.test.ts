@@ -89,6 +89,26 @@ test('a message that was stored unnoted needs no quota for its files again', asy
   expect([...report.leftOut.values()]).toEqual([1])
 })
 
+test('a message of the run before that comes late is there once, with its files', async () => {
+  const files = exported('late', { a: 'x' })
+  let heldUp: Parameters<ApiCalls['call']> | undefined
+  const holding: Meddle = (calls) => ({
+    async call(...call) {
+      if (!call[1].endsWith('/messages')) return calls.call(...call)
+      if (heldUp === undefined) {
+        heldUp = call
+        throw new Error('killed')
+      }
+      await calls.call(...heldUp)
+      return calls.call(...call)
+    },
+  })
+  await expect(bring('late', files, {}, holding)).rejects.toThrow('killed')
+  const here = await bring('late', files, {}, holding)
+  expect(await filesIn(here, 'late')).toEqual([{ a: 'x' }])
+  expect(report).toMatchObject({ messages: 1, files: 1, leftOut: new Map() })
+})
+
 test('a message with too many files comes with the names of the last', async () => {
   const most = Array.from({ length: maxAttachments }, (_, i) => [`f${i}`, `${i}`])
   const sent = { gone: null, ...Object.fromEntries(most), more: 'x' }
