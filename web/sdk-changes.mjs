@@ -175,6 +175,24 @@ const deletionChanges = [
   ['>0&&this.onData&&this.onData()}_all', '>0&&flotilla.showRemoval(this)}_all'],
 ]
 
+const ifNext = (number) =>
+  `${number}==Math.max(0|this.clear,this._maxDel)+1&&(this.clear=${number}),${number}==this._maxDel+1&&this._maxDel++`
+
+/**
+ * The SDK asks for the deletions behind the highest number that it has seen. A notice or an own deletion hid earlier ones that it had
+ * missed. Now only the next number counts, and the answer to that question. The device notes the same: `[of the SDK, ours]`.
+ */
+const missedChanges = [
+  ['this._maxDel=Math.max(e,this._maxDel),this.clear=Math.max(e,this.clear)', ifNext('e')],
+  [
+    't.params.del>this._maxDel&&(this._maxDel=Math.max(t.params.del,this._maxDel),this.clear=Math.max(t.params.del,this.clear))',
+    ifNext('t.params.del'),
+  ],
+  ['e.del&&this._processDel', 'e.del&&(this._maxDel=Math.max(e.del.clear,this._maxDel))&&this._processDel'],
+  ['addDelLog(this.name,e,', 'addDelLog(this.name,this._maxDel,'],
+  ['addDelLog(this.name,t.params.del,', 'addDelLog(this.name,this._maxDel,'],
+]
+
 /**
  * The SDK makes a chat of each name that it is asked for, as of a group that was just left. Without any rights, that counted as a
  * blocked contact: `[of the SDK, ours]`.
@@ -236,6 +254,7 @@ export const sdkChanges = [
   ...tokenChanges,
   ...shapeChanges,
   ...deletionChanges,
+  ...missedChanges,
   ...memberChanges,
   ...rightsChanges,
   lettersChange,

@@ -177,3 +177,31 @@ test('a chat that was closed while the line stood still for long is attached whe
   await wait()
   expect(ben.shown).toEqual(['1:x'])
 })
+
+test.for([
+  ['hears of', false, false],
+  ['makes', true, false],
+  ['hears of, before it is loaded again,', false, true],
+] as const)('a deletion that the page %s hides none that it has missed', async (row) => {
+  const [, isOwn, reloads] = row
+  const { world, ben, page, line, late, mend, open, erase, wait } = await bensPage(3)
+  await open()
+  page.open(null)
+  late.cut(1, 2)
+  await erase(1)
+  mend()
+  // What was deleted waits behind the list of members, and that for their cards.
+  for (const it of world.groups.slice(1)) if (it !== world.groupOf(group)) it.elect(3)
+  await wait(5_000)
+  late.hold(3, 2)
+  page.open(group)
+  await wait(400)
+  if (isOwn) page.delete(page.bubbles[1]!, false)
+  else await erase(2)
+  await wait(400)
+  if (reloads) ben.reload()
+  else line.socket!.cut()
+  late.release(3, 2)
+  await wait(5_000)
+  expect(ben.shown).toEqual(['3:a3'])
+})
