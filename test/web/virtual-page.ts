@@ -43,6 +43,7 @@ const intl = {
 /** A message as the page has drawn it. */
 export interface Bubble {
   readonly seq: number
+  /** Of a file: its name and address. */
   readonly content: string
   readonly userFrom: string
   /** A status of the SDK. */
@@ -51,7 +52,12 @@ export interface Bubble {
   readonly edited?: string
 }
 
-/** The chat page with the app, its SDK and our scripts, as `collect.mjs` changes them. It draws the open chat and its reactions. */
+export function plain(content: any): string {
+  const file = content.ent?.[0].data
+  return file ? `${file.name} ${file.ref}` : (content.txt ?? content)
+}
+
+/** The chat page with the app, its SDK and our scripts, as `collect.mjs` changes them. It draws the open chat, its reactions and polls. */
 export class VirtualPage {
   readonly tab: VirtualTab
   readonly flotilla: any = { apiKey: 'k', nodes: [], usable: (_: unknown, props: object) => props }
@@ -89,11 +95,18 @@ export class VirtualPage {
     return this.#react
       .elementsOf(this.flotilla.chat)
       .flatMap(({ props }) => ('received' in props ? props : []))
+      .map((props) => ({ ...props, content: plain(props.content) }))
   }
 
-  /** What the buttons below a message say. */
+  /** The list of chats. */
+  get rows(): any[] {
+    return this.flotilla.app?.state.chatList ?? []
+  }
+
+  /** What the buttons below a message say, or those of a poll. */
   reactionsTo(seq: number): string[] {
-    return this.#chipsOf(seq)
+    return this.#below(seq)
+      .filter(({ props }) => 'aria-pressed' in props)
       .map(
         ({ key, props }) =>
           `${key}${props.children[1]?.props.children ?? 1}${props['aria-pressed'] ? '!' : ''}`,
@@ -103,7 +116,7 @@ export class VirtualPage {
 
   /** The number in the list of chats. */
   unread(name: string): number {
-    return this.flotilla.app.state.chatList.find((chat: any) => chat.name === name)?.unread ?? 0
+    return this.rows.find((chat) => chat.name === name)?.unread ?? 0
   }
 
   open(name: string | null): void {
@@ -112,6 +125,46 @@ export class VirtualPage {
 
   write(text: string): void {
     this.#click(() => this.flotilla.chat.sendMessage(text))
+  }
+
+  /** One that is too large for a message. */
+  sendFile(name: string): void {
+    this.#click(() => this.flotilla.chat.sendFileAttachment({ name, type: 'a/b', size: 1e7 }))
+  }
+
+  /** As the dialog does. */
+  ask(question: string): void {
+    const { chat } = this.flotilla
+    const poll = { question, answers: ['yes', 'no'] }
+    this.#click(() => chat.props.sendMessage(question, undefined, undefined, { poll }))
+  }
+
+  /** What can be pressed in a poll: its answers, and "Close poll". */
+  buttonsOf({ seq }: Bubble): (() => void)[] {
+    return this.#below(seq)
+      .filter(({ type, key, props }) => type === 'button' && key !== 'more' && !props.disabled)
+      .map(({ props }) => this.#click.bind(this, props.onClick))
+  }
+
+  /** In the panel "Send later", for the next full minute. Returns the state of the field for messages. */
+  schedule(text: string): { message: string } {
+    const { flotilla, tab } = this
+    const state = { message: text }
+    const props = { topicName: flotilla.chat.state.topic }
+    const field = { state, props, setState: (change: object) => Object.assign(state, change) }
+    const { parts } = tab.elements.find(({ id }) => id === 'later-panel')
+    this.#click(() => {
+      flotilla.laterButton(field).props.onClick(nothing)
+      const time = tab.elements.find(({ type }) => type === 'datetime-local')
+      time.value = flotilla.delays.fieldText(flotilla.serverNow() + 60_000)
+      parts.find(({ listeners }: any) => listeners.submit).listeners.submit(nothing)
+    })
+    return state
+  }
+
+  /** "Leave conversation". */
+  leave(name: string): void {
+    this.#click(() => this.flotilla.app.handleLeaveUnsubRequest(name))
   }
 
   edit({ seq, content }: Bubble, text: string): void {
@@ -163,15 +216,17 @@ export class VirtualPage {
     })
   }
 
-  #chipsOf(seq: number) {
-    const below = this.#react.components.find(({ props }) => props.seq === seq)
-    return this.#react.elementsOf(below).filter(({ props }) => 'aria-pressed' in props)
+  #below(seq: number) {
+    return this.#react.elementsOf(this.#react.components.find(({ props }) => props.seq === seq))
   }
 
-  /** Of a message only its reactions are drawn. */
+  /** Of a stored message only its poll is drawn, or else its reactions. */
   #open(element: any): any {
     let { type, props } = element
-    if ('received' in props) return this.flotilla.reactions(props)
+    if ('received' in props) {
+      const reactions = this.flotilla.reactions(props)
+      return reactions && (this.flotilla.pollContent(props) ?? reactions)
+    }
     if (type?._payload && 'tinode' in props) type = this.#loaded(type)
     const methods = type?.prototype ?? {}
     const isShown = methods.handleConnected || methods.retrySend || methods.retryMessage

@@ -17,6 +17,18 @@ export const nothing: any = new Proxy(function () {}, {
   construct: () => nothing,
 })
 
+/** An element that one of our scripts makes. It keeps its `parts`, its listeners and what is set. */
+function newElement(): any {
+  const own: any = {
+    parts: [],
+    listeners: {},
+    append: (...parts: unknown[]) => own.parts.push(...parts),
+    replaceChildren: (...parts: unknown[]) => (own.parts = parts),
+    addEventListener: (type: string, hear: unknown) => (own.listeners[type] = hear),
+  }
+  return new Proxy(own, { get: (_, name) => own[name] ?? nothing })
+}
+
 /** What the tabs of a browser share. */
 export class Browser {
   readonly store = new VirtualStore()
@@ -34,6 +46,9 @@ export class Place {
     this.browser = browser
   }
 }
+
+/** The address of each file that is uploaded. */
+export const uploaded = '/v0/file/s/file'
 
 const runTask = new Script('task()')
 /** Dates, chance and copies of the page's own. */
@@ -59,6 +74,8 @@ export class VirtualTab {
   readonly window: any = createContext(constants.DONT_CONTEXTIFY, {
     microtaskMode: 'afterEvaluate',
   })
+  /** The elements that scripts have made. */
+  readonly elements: any[] = []
   readonly #time: Timers
   readonly #tasks: (() => void)[] = []
   readonly #listeners: [string, (event: object) => void][] = []
@@ -72,16 +89,18 @@ export class VirtualTab {
     const { localStorage, store } = browser
     const listen = (type: string, hear: () => void) => this.#listeners.push([type, hear])
     const task = (run: () => void) => this.run(run)
+    const createElement = () => this.elements[this.elements.push(newElement()) - 1]
     this.#time = time
     Object.assign(this.window, this.#address(place), this.#clocks(), {
       now: () => time.now(),
       random: () => dice.below(2 ** 30) / 2 ** 30,
       crypto: { getRandomValues: () => [dice.below(2 ** 32)] },
       WebSocket: this.#socketsBy(connect),
+      XMLHttpRequest: this.#uploadsBy(dice),
       BroadcastChannel: this.#channelsIn(browser),
       indexedDB: store.open(task, (value) => this.window.copy(value)),
       document: new Proxy<any>(
-        { hidden: false, currentScript: { src: 'http://page.test/' } },
+        { hidden: false, currentScript: { src: 'http://page.test/' }, createElement },
         { get: (own, name) => own[name] ?? nothing },
       ),
       navigator: { userAgent: 'test', languages: ['en'], onLine: true },
@@ -104,7 +123,7 @@ export class VirtualTab {
       'matchMedia',
       'MutationObserver',
       'IntersectionObserver',
-      'XMLHttpRequest',
+      'FormData',
     ])
       this.window[name] = nothing
     prelude.runInContext(this.window)
@@ -201,10 +220,24 @@ export class VirtualTab {
     return new Proxy(Object, { construct: open })
   }
 
+  /** They take their time, and some break. No node gets the file. */
+  #uploadsBy(dice: Random): unknown {
+    const response = JSON.stringify({ ctrl: { params: { url: uploaded } } })
+    const open = (): object => {
+      const request: any = { open: nothing, setRequestHeader: nothing, abort: nothing, upload: {} }
+      const end = () => (dice.below(4) === 0 ? request.onerror({}) : request.onload())
+      const send = () => this.window.setTimeout(end, dice.below(2_000))
+      return Object.assign(request, { send, response, status: 200 })
+    }
+    return new Proxy(Object, { construct: open })
+  }
+
   #socketsBy(connect: () => AnySocket): unknown {
     const open = (): object => {
       const line = (this.#socket = connect())
       const socket: any = { OPEN: 1, readyState: 0, send: (text: string) => line.send(text) }
+      const begin = () =>
+        socket.readyState === 0 && Object.assign(socket, { readyState: 1 }).onopen()
       const end = (): void => {
         if (socket.readyState === 3) return
         socket.readyState = 3
@@ -215,7 +248,7 @@ export class VirtualTab {
         this.run(end)
       }
       Object.assign(line, {
-        onopen: () => this.run(() => Object.assign(socket, { readyState: 1 }).onopen()),
+        onopen: () => this.window.setTimeout(begin), // no line is faster than React
         onmessage: (event: object) => this.run(() => socket.onmessage?.(event)),
         onclose: () => this.run(end),
       })
