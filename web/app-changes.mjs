@@ -62,6 +62,15 @@ const readyChange = [unlessReady, `${unlessReady}flotilla.app&&!this.tinode.isAu
 /** A message that attaches its chat went behind those that were written meanwhile: `[of the app, ours]`. */
 const firstChange = ['s._sending||s.seq==t.seq||', 's._sending||s==t&&(a.length>1||n?.webrtc)||']
 
+/** A file was never sent if its chat could not be attached at "Send". `uploads.js` waits for that: `[of the app, ours]`. */
+const offlineChange = [
+  'a.push(s)}return e.publishDraft(',
+  'a.push(i?s.catch(e=>{if(![429,503,504].includes(e.code))throw e}):s)}return e.publishDraft(',
+]
+
+/** The app failed at news of a chat that it does not have, as at each invitation: `[of the app, ours]`. */
+const strangerChange = ['tnMeContactUpdate(e,t){', 'tnMeContactUpdate(e,t){if(!t)return;']
+
 /** "Retry" made another message of the content alone: `[of the app, ours]`. */
 const retryChange = [
   'if(!s||!s.flushMessage(e.seq))return;const i=s.createMessage(e.content,!1);',
@@ -278,6 +287,8 @@ const placeChanges = [
 const switchChanges = [
   ['e.subscribe(s.build(),i).then(', 'flotilla.attach(e,s.build(),i).then('],
   ['leave(e){if(!e||', 'leave(e){return;if(!e||'],
+  // Who has joined a chat again may still have messages of it, which came behind its end.
+  ['.withLaterData().build()', '.withLaterData().withLaterDel().build()'],
 ]
 
 /** The app scales a picture before it shows it, and showed it in whichever chat was open by then: `[of the app, ours]`. */
@@ -374,7 +385,7 @@ export function changedScript(file, original, version) {
     for (const change of [unprovedChange, noTokenChange, guessChange, otherGuessChange])
       text = replaced(text, ...change)
     for (const change of cropChanges) text = replaced(text, ...change)
-    for (const change of [readyChange, firstChange]) text = replaced(text, ...change)
+    for (const change of [readyChange, firstChange, offlineChange, strangerChange]) text = replaced(text, ...change)
     text = replaced(text, ...forwardChange)
     text = replaced(text, ...alertChange)
     text = replaced(text, ...elementChange)

@@ -74,6 +74,9 @@
     view?.forceUpdate(() => view.state.topic === chat.name && view.subscribe(chat))
   }
 
+  /** Asks for the row of a chat in the list. @param {any} me @param {string} name */
+  const askAbout = (me, name) => me.getMeta(me.startMetaQuery().withOneSub(new Date(1), name).build())
+
   /**
    * Somebody else has invited the user, or has written first. The SDK asks only about chats of which it has never heard, but the
    * app may have named this one before. @param {any} me @param {any} chat
@@ -113,6 +116,12 @@
   const watch = (tinode, me) => {
     const { _routePres, _processMetaSubs } = me
     tinode.onPresMessage = (/** @type {any} */ pres) => catchUp(tinode, pres)
+    const { onCtrlMessage } = tinode
+    // The SDK drops the news of a ban if the list of members has not come yet.
+    tinode.onCtrlMessage = (/** @type {any} */ ctrl) => {
+      onCtrlMessage?.(ctrl)
+      if (ctrl.code === 205 && ctrl.topic && !ctrl.params?.unsub) void askAbout(me, ctrl.topic)
+    }
     me._routePres = (/** @type {any} */ pres) => {
       const chat = tinode.cacheGetTopic(pres.src)
       const wasBanned = chat && ['acs', 'upd'].includes(pres.what) && !chat._new && !chat.acs.isJoiner('given')
@@ -131,6 +140,8 @@
       const valid = []
       for (const row of rows) {
         const chat = row.deleted && tinode.cacheGetTopic(row.topic)
+        // Rights of which only the news has come would keep it in the list, also if the user is not let in again.
+        if (chat?._new && chat.isGroupType() && !chat.isSubscribed()) chat.setAccessMode(null)
         // It is being joined, or has been since the list was made.
         if (chat && (chat.isSubscribed() || (isWanted(chat) && openChat() === chat.name))) continue
         if (chat) close(chat)
@@ -186,13 +197,15 @@
     if (this.isConnected() && !this.isAuthenticated()) throw notYet()
     // The app does not wait for the list of chats.
     if (listed !== this.getServerInfo()) {
-      await me.getMeta(me.startMetaQuery().withOneSub(new Date(1), name).build())
+      await askAbout(me, name)
       if (this.cacheGetTopic(name) !== chat) throw new Error(ended())
       if (!me.isSubscribed()) throw notYet()
     }
     const attachOnly = !(asked.has(name) || hasFirstMessage(chat)) || isBlocked(chat)
     try {
       const answer = await subscribe.call(this, name, get, attachOnly ? { attachOnly } : set)
+      // Late news of an earlier end have taken it from the list.
+      if (this.cacheGetTopic(name) !== chat) void askAbout(me, name)
       asked.delete(name)
       mark()
       if (name === linked) linked = undefined

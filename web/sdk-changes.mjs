@@ -224,6 +224,10 @@ const ownMarksChange = [
   `${merging}e._noForwarding||["seq","read","recv"].forEach(t=>e[t]<this[t]&&delete e[t]),`,
 ]
 
+/** A description brings the numbers of a chat that somebody has joined, and nothing counted as unread: `[of the SDK, ours]`. */
+const described = 'this._tinode._db.updTopic(this),"me"!==this.name'
+const unreadChange = [described, `e.seq&&(this.unread=this.seq-(0|this.read)),${described}`]
+
 /** If the list of chats said that a mark was lost, or was older than it, the open chat went on counting: `[of the SDK, ours]`. */
 const lostMarkChange = ['(!s[e]||s[e]<t)', '(!s[e]||s[e]<t||this[e]<t)']
 
@@ -231,6 +235,23 @@ const lostMarkChange = ['(!s[e]||s[e]<t)', '(!s[e]||s[e]<t||this[e]<t)']
 const newestChange = [
   'this.seq=0|e,t&&!this._tinode.isMe(t)||(this.read=this.read?Math.max(this.read,this.seq):this.seq,',
   'this.seq=Math.max(0|this.seq,0|e),t&&!this._tinode.isMe(t)||(this.read=Math.max(0|this.read,0|e),',
+]
+
+/** An own message that was scheduled leaves earlier ones unread. Its news looks like that of any other: `[of the SDK, ours]`. */
+const ownNewsChange = [
+  'case"msg":t._updateReceived(',
+  'case"msg":!e.act&&e.seq>(0|t.read)+1&&this.getMeta(this.startMetaQuery().withOneSub(void 0,e.src).build()),t._updateReceived(',
+]
+
+/** What the SDK kept of a chat that the user is out of: `[of the SDK, ours]`. */
+const outChanges = [
+  // Its messages stayed on the device.
+  ['this._tinode._db.markTopicAsDeleted(e.src,!0)', 'this._tinode._db.remTopic(e.src)'],
+  // So did its deletions. Who comes back has again what they had deleted for themselves, and a later page hid that.
+  ['["topic","subscription","message"],"readwrite");', '["topic","subscription","message","dellog"],"readwrite");' +
+    'i.objectStore("dellog").delete(IDBKeyRange.bound([e,0],[e,Number.MAX_SAFE_INTEGER]));'],
+  // A list of members that came behind a ban gave the user their rights back.
+  ['this._tinode.isMe(i.user)&&i.acs&&', 'this._tinode.isMe(i.user)&&i.acs&&(this._attached||!t)&&'],
 ]
 
 /** A member whose rights changed counted as offline from then on: `[of the SDK, ours]`. */
@@ -256,6 +277,7 @@ export const sdkChanges = [
   ...deletionChanges,
   ...missedChanges,
   ...memberChanges,
+  ...outChanges,
   ...rightsChanges,
   lettersChange,
   mergeChange,
@@ -268,6 +290,8 @@ export const sdkChanges = [
   rangeChange,
   markChange,
   newestChange,
+  ownNewsChange,
+  unreadChange,
   lostMarkChange,
   ownMarksChange,
   onlineChange,

@@ -11,12 +11,18 @@
 
   /** How often it is looked for messages that are over, ms. */
   const everyMs = 1_000
+  /** The newest messages that are asked for again. `places.js` fills the gap before them. */
+  const page = 100
+
+  /** By chat, the first message that has gone here, and by which rule. @type {WeakMap<object, { first: number, rule: string }>} */
+  const removed = new WeakMap()
 
   /** An edit goes with its message. False: nothing has gone. @param {any} chat @param {object} aux */
   const removeOver = (chat, aux) => {
     const isSent = (/** @type {any} */ it) => sdk.Tinode.isServerAssignedSeq(it.seq) && !it._deleted
     const gone = new Set(over(aux, chat._messages.buffer.filter(isSent), serverNow()))
     if (gone.size === 0) return false
+    if (!removed.has(chat)) removed.set(chat, { first: [...gone][0], rule: JSON.stringify(aux) })
     for (const seq of gone) {
       chat.messageVersions(seq, (/** @type {any} */ edit) => gone.add(edit.seq))
       chat._tinode._db.remMessages(chat.name, seq)
@@ -27,11 +33,22 @@
     return true
   }
 
+  /** A closed chat does not hear that its time has changed. So messages may have gone that stay. @param {any} chat @param {object} aux */
+  const bringBack = (chat, aux) => {
+    const before = removed.get(chat)
+    if (!before || before.rule === JSON.stringify(aux)) return
+    if (!chat.isSubscribed() || !chat.acs.isReader()) return
+    removed.delete(chat)
+    const query = chat.startMetaQuery().withData(before.first, undefined, page).build()
+    chat.getMeta(query).catch(() => removed.set(chat, before)) // the next sweep asks again
+  }
+
   const sweep = () => {
     const { tinode } = flotilla.app ?? {}
     if (!tinode?.isAuthenticated()) return
     tinode.getMeTopic().contacts((/** @type {any} */ chat) => {
       const aux = { keep: chat.aux('keep'), keeping: chat.aux('keeping') }
+      bringBack(chat, aux)
       if (aux.keep && removeOver(chat, aux)) flotilla.showRemoval(chat)
     })
   }

@@ -156,7 +156,12 @@
     // To send what is written in a chat that is not attached, the app attaches it without a question. It never asked for what it had missed.
     // A chat that only begins has missed nothing.
     const missed = () => (topic.isCommType() && !topic._new ? all() : undefined)
-    topic.subscribe = (get = missed(), /** @type {object} */ set) => subscribe.call(topic, get, set)
+    // The SDK has forgotten a chat that the user is out of. A file that was on its way would join it again.
+    const isOver = () => topic._tinode.cacheGetTopic(topic.name) !== topic
+    topic.subscribe = (get = missed(), /** @type {object} */ set) =>
+      isOver()
+        ? Promise.reject(new Error(flotilla.say('You are no longer in this chat.')))
+        : subscribe.call(topic, get, set)
     // The SDK drops an answer that comes after 30 s. It took the chat for attached from then on, and nothing came or went there.
     topic.leave = (/** @type {boolean} */ forGood) =>
       detach.call(topic, forGood).catch((/** @type {{ code?: number }} */ error) => {
@@ -187,8 +192,11 @@
       while (!isReady() && Date.now() < until) await pause(50)
       // The app leaves a chat when another is opened.
       const isAway = !topic.isSubscribed() && !isOpen()
-      if (isAway) await topic.subscribe(all())
-      uploader.isBusy = false
+      try {
+        if (isAway) await topic.subscribe(all())
+      } finally {
+        uploader.isBusy = false // if that fails, it waits like any other message
+      }
       const sent = publishMessage.call(topic, message)
       if (isAway) sent.finally(leave).catch(() => {})
       return sent

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
 import { group, Scene } from '../conformance/topic.ts'
+import { uploaded } from '../web/virtual-tab.ts'
 import { Dice } from './chaos-time.ts'
 import { Device } from './drawn-devices.ts'
-import { pass } from './drawn-links.ts'
+import { idle, pass } from './drawn-links.ts'
 import { edgesOf, Line } from './drawn-sockets.ts'
 import { LateLinks } from './late-links.ts'
 
@@ -33,6 +34,14 @@ async function bensPage(count: number) {
     erase: (low: number) =>
       ann.ask(group, { kind: 'del', what: 'msg', delseq: [{ low }], hard: true }),
     react: (seq: number, val = '👍') => ann.ask(group, { kind: 'set', react: { seq, val } }),
+    remove: () => ann.ask(group, { kind: 'del', what: 'sub', user: ben.uid, hard: false }),
+    keep: (keep: number) => ann.ask(group, { kind: 'set', aux: { keep } }),
+    /** The members of the group will wait for their cards, and all that a page asks behind them. */
+    holdCards: async () => {
+      for (const it of world.groups.slice(1)) if (it !== world.groupOf(group)) it.elect(3)
+      await wait(5_000)
+      late.hold(3, 2)
+    },
     give: (mode: string) => ann.ask(group, { kind: 'set', sub: { user: ben.uid, mode } }),
   }
 }
@@ -150,11 +159,8 @@ test('of two reactions the later one stays, also while the topic moves', async (
 })
 
 test('history that was asked for before a chat was closed brings nothing back that is deleted when it is open again', async () => {
-  const { world, ben, page, late, open, erase, wait } = await bensPage(2)
-  // History waits behind the list of members, and that for their cards.
-  for (const it of world.groups.slice(1)) if (it !== world.groupOf(group)) it.elect(3)
-  await wait()
-  late.hold(3, 2)
+  const { ben, page, late, open, erase, holdCards, wait } = await bensPage(2)
+  await holdCards()
   for (const name of [group, null, group]) {
     page.open(name)
     await wait(400)
@@ -184,16 +190,13 @@ test.for([
   ['hears of, before it is loaded again,', false, true],
 ] as const)('a deletion that the page %s hides none that it has missed', async (row) => {
   const [, isOwn, reloads] = row
-  const { world, ben, page, line, late, mend, open, erase, wait } = await bensPage(3)
+  const { ben, page, line, late, mend, open, erase, holdCards, wait } = await bensPage(3)
   await open()
   page.open(null)
   late.cut(1, 2)
   await erase(1)
   mend()
-  // What was deleted waits behind the list of members, and that for their cards.
-  for (const it of world.groups.slice(1)) if (it !== world.groupOf(group)) it.elect(3)
-  await wait(5_000)
-  late.hold(3, 2)
+  await holdCards()
   page.open(group)
   await wait(400)
   if (isOwn) page.delete(page.bubbles[1]!, false)
@@ -204,4 +207,110 @@ test.for([
   late.release(3, 2)
   await wait(5_000)
   expect(ben.shown).toEqual(['3:a3'])
+})
+
+test('a file that is sent without a connection goes when that is back', async () => {
+  const { ben, page, line, open, wait } = await bensPage(0)
+  await open()
+  line.socket!.cut()
+  page.sendFile('plan')
+  await wait(15_000)
+  expect(ben.shown).toEqual([`1:plan ${uploaded}`])
+})
+
+test('a file that is on its way does not join a group from which its author is removed', async () => {
+  const { ben, page, open, remove, wait } = await bensPage(0)
+  await open()
+  page.sendFile('plan')
+  await remove()
+  await wait(10_000)
+  ben.reload()
+  await wait()
+  expect(ben.page.rows).toEqual([])
+})
+
+test('who comes back to a group has again what they had deleted for themselves', async () => {
+  const { ben, page, open, remove, wait } = await bensPage(3)
+  await open()
+  page.delete(page.bubbles[1]!, false)
+  await wait()
+  await remove()
+  await wait()
+  await open()
+  ben.reload()
+  await wait(3_000)
+  expect(ben.shown).toEqual(['1:a1', '2:a2', '3:a3'])
+})
+
+test('who comes back to a group keeps nothing that was deleted while they were out', async () => {
+  const { ben, page, late, open, erase, holdCards, wait } = await bensPage(2)
+  await holdCards()
+  page.open(group)
+  await wait(400)
+  page.leave(group)
+  await wait(400)
+  late.release(3, 2) // the history comes behind the end of the chat
+  await wait()
+  await erase(1)
+  await open()
+  expect(ben.shown).toEqual(['2:a2'])
+})
+
+test('who joins a group and closes it at once sees how much is unread', async () => {
+  const { ben, page, line, open, remove, wait } = await bensPage(2)
+  await remove()
+  await wait()
+  line.socket!.hold(false)
+  await open()
+  page.open(null)
+  line.socket!.release()
+  await wait()
+  expect(ben.unread).toBe(2)
+})
+
+test('a ban holds although the list of members comes behind it', async () => {
+  const { page, late, give, holdCards, wait } = await bensPage(0)
+  await holdCards()
+  page.open(group)
+  await wait(400)
+  await give('N')
+  await wait(400)
+  late.release(3, 2)
+  await wait()
+  expect(page.rows[0].acs.getMode()).toBe('N')
+})
+
+test('a group that somebody joins stays in their list although they hear late that they had left it', async () => {
+  const { page, line, remove, open, wait } = await bensPage(0)
+  line.socket!.hold(false)
+  await remove()
+  await open()
+  line.socket!.pass(1)
+  await wait()
+  line.socket!.release()
+  await wait()
+  expect(page.rows).toMatchObject([{ name: group }])
+})
+
+test('an own message that was scheduled leaves those of others unread', async () => {
+  const { world, ann, ben, page, open } = await bensPage(0)
+  await open()
+  page.schedule('later')
+  page.open(null)
+  ann.publish(group, 'x')
+  await idle(world, 65_000)
+  expect(page.rows[0].seq).toBe(2)
+  expect(ben.unread).toBeGreaterThan(0)
+})
+
+test('messages stay if their time is switched off while their chat is closed', async () => {
+  const { world, ann, ben, page, open, keep } = await bensPage(0)
+  await keep(60)
+  ann.publish(group, 'x')
+  await open()
+  page.open(null)
+  await keep(0)
+  await idle(world, 65_000)
+  await open()
+  expect(ben.shown).toEqual(['1:x'])
 })

@@ -132,6 +132,14 @@ test('a chat that the app has only asked its SDK for is no contact, so no blocke
   expect(names).toEqual(['grpA', 'usrBen'])
 })
 
+test('an open group that the user is out of before its row has come is no contact', async () => {
+  const { me, chat } = await pageWith([])
+  chat._new = true
+  chat.setAccessMode({ want: 'JRW', given: 'JRW' })
+  me._processMetaSubs(removed)
+  me.contacts(() => expect.unreachable())
+})
+
 test('a group that somebody has left comes back with its name when they are invited', async () => {
   const { me, tinode } = await pageWith([{ topic: 'grpB', public: { fn: 'Lunch' } }])
   const left = tinode.getTopic('grpB') // the app asks for it once more

@@ -28,7 +28,7 @@ async function look(messages: Message[]): Promise<string[]> {
     subscribe: async () => void (did.push('came'), (isSubscribed = true)),
     leave: async () => void (did.push('left'), (isSubscribed = false)),
     startMetaQuery: () => query,
-    _tinode: { isAuthenticated: () => true },
+    _tinode: { isAuthenticated: () => true, cacheGetTopic: (): object => chat },
   }
   const query: object = new Proxy({}, { get: () => () => query })
   class Tinode {
