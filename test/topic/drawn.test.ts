@@ -27,6 +27,7 @@ import { providers } from './drawn-providers.ts'
 import { rosters } from './drawn-rosters.ts'
 import { screens } from './drawn-screens.ts'
 import { verdicts } from './drawn-verdicts.ts'
+import { visits } from './drawn-visits.ts'
 
 /** `CHAOS_SEEDS=a-b` plays other seeds. With even ones the clocks of the nodes differ. With 2 and 3 of each four, nodes die. */
 const [first = 1, last] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
@@ -61,9 +62,10 @@ test.for(
     rosters,
     screens,
     verdicts,
+    visits,
   }),
 )('in any order of links all ends well: %s', { timeout: 600_000 }, async ([, story]) => {
-  const usual = story === codes || story === pages ? 2 : 4 // each of their rounds makes new accounts or pages
+  const usual = [codes, pages, visits].includes(story) ? 2 : 4 // each of their rounds makes new accounts or pages
   for (let seed = first; seed <= (last ?? usual); seed++) {
     const faults = { isSkewed: seed % 2 === 0, isMortal: seed % 4 >= 2 }
     expect(await playDrawn(story, seed, faults), `seed ${seed}`).toEqual([])
