@@ -287,8 +287,6 @@ const placeChanges = [
 const switchChanges = [
   ['e.subscribe(s.build(),i).then(', 'flotilla.attach(e,s.build(),i).then('],
   ['leave(e){if(!e||', 'leave(e){return;if(!e||'],
-  // Who has joined a chat again may still have messages of it, which came behind its end.
-  ['.withLaterData().build()', '.withLaterData().withLaterDel().build()'],
 ]
 
 /** The app scales a picture before it shows it, and showed it in whichever chat was open by then: `[of the app, ours]`. */

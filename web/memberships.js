@@ -82,7 +82,7 @@
    * app may have named this one before. @param {any} me @param {any} chat
    */
   const meet = async (me, chat) => {
-    await me.getMeta(me.startMetaQuery().withOneSub(undefined, chat.name).build())
+    await askAbout(me, chat.name)
     if (!chat._new && chat.acs.isJoiner()) resume(chat)
   }
 
@@ -126,13 +126,15 @@
       const chat = tinode.cacheGetTopic(pres.src)
       const wasBanned = chat && ['acs', 'upd'].includes(pres.what) && !chat._new && !chat.acs.isJoiner('given')
       const isTaken = chat && pres.what === 'gone' && openChat() === chat.name && !givenUp.has(chat)
+      const isMet = chat?._new && !pres.tgt && ['acs', 'msg', 'upd'].includes(pres.what)
       if (pres.what === 'gone') asked.delete(pres.src)
       _routePres.call(me, pres)
       if (isTaken) sayEnded(chat) // the app has closed it
       if (wasBanned && chat.acs.isJoiner()) resume(chat)
-      // If who lifts the ban may not write, only the row has the new rights (protocol.md 4.4).
-      if (wasBanned && pres.what === 'upd') void meet(me, chat)
-      if (chat?._new && !pres.tgt && ['acs', 'msg'].includes(pres.what)) void meet(me, chat)
+      // If who lifts a ban may not write, only the row has the new rights (protocol.md 4.4).
+      if (isMet || (wasBanned && pres.what === 'upd')) void meet(me, chat)
+      // It may be all that comes when a reader of a channel is made a member.
+      if (!chat && pres.what === 'upd') void askAbout(me, pres.src)
     }
     me._processMetaSubs = (/** @type {{ topic?: string, deleted?: Date }[]} */ rows) => {
       // While `me` is not attached, the server answers with the user's own row. The SDK would fail on it, and wait for 30 s.

@@ -250,6 +250,10 @@ const outChanges = [
   // So did its deletions. Who comes back has again what they had deleted for themselves, and a later page hid that.
   ['["topic","subscription","message"],"readwrite");', '["topic","subscription","message","dellog"],"readwrite");' +
     'i.objectStore("dellog").delete(IDBKeyRange.bound([e,0],[e,Number.MAX_SAFE_INTEGER]));'],
+  // History that came behind its end stayed in the chat that the app makes of the name.
+  ['e&&e._routeData(t.data)', 'e&&!e._new&&e._routeData(t.data)'],
+  // Late news brought it back into the list: only a question with a time is told that it is gone.
+  ['withOneSub(void 0,e.src).build());const s=', 'withOneSub(new Date(1),e.src).build());const s='],
   // A list of members that came behind a ban gave the user their rights back.
   ['this._tinode.isMe(i.user)&&i.acs&&', 'this._tinode.isMe(i.user)&&i.acs&&(this._attached||!t)&&'],
 ]

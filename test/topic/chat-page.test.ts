@@ -314,3 +314,18 @@ test('messages stay if their time is switched off while their chat is closed', a
   await open()
   expect(ben.shown).toEqual(['1:x'])
 })
+
+test.for([
+  ['brings no group back that the user has left', 'acs', true],
+  ['brings a group that the page has not heard of', 'upd', false],
+] as const)('late news %s', async ([, what, isOut]) => {
+  const { page, remove, wait } = await bensPage(0)
+  const { tinode } = page.flotilla.app
+  if (isOut) await remove()
+  await wait()
+  tinode.cacheRemTopic(group)
+  const dacs = { want: 'JRW', given: 'JRW' }
+  page.tab.run(() => tinode.getMeTopic()._routePres({ what, src: group, dacs }))
+  await wait()
+  expect(tinode.isTopicCached(group)).toBe(!isOut)
+})

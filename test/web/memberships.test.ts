@@ -147,11 +147,11 @@ test('a group that somebody has left comes back with its name when they are invi
   expect(left.public).toEqual({ fn: 'Lunch' })
 })
 
-test('who has opened a new chat sees it begin when the other side writes first', async () => {
+test.for(['msg', 'upd'])('who has opened a new chat sees it begin at %s', async (what) => {
   const { me, chat, joined } = await pageWith([{ topic: 'grpA' }])
   chat._new = true
   chat.setAccessMode({ want: 'JRW', given: 'JRW' })
-  me._routePres({ what: 'msg', src: 'grpA', seq: 1 })
+  me._routePres({ what, src: 'grpA', seq: 1 })
   await expect.poll(joined).toBe(1)
 })
 
