@@ -175,8 +175,11 @@ const deletionChanges = [
   ['>0&&this.onData&&this.onData()}_all', '>0&&flotilla.showRemoval(this)}_all'],
 ]
 
+const next = 'Math.max(0|this.clear,this._maxDel)+1'
+// What others delete for themselves takes numbers, too. Without the question `deletions.js` would empty the chat at the next list.
 const ifNext = (number) =>
-  `${number}==Math.max(0|this.clear,this._maxDel)+1&&(this.clear=${number}),${number}==this._maxDel+1&&this._maxDel++`
+  `${number}>${next}&&this._attached&&this.getMeta(this.startMetaQuery().withDel(this._maxDel+1).build()),` +
+  `${number}==${next}&&(this.clear=${number}),${number}==this._maxDel+1&&this._maxDel++`
 
 /**
  * The SDK asks for the deletions behind the highest number that it has seen. A notice or an own deletion hid earlier ones that it had

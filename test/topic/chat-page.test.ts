@@ -209,6 +209,24 @@ test.for([
   expect(ben.shown).toEqual(['3:a3'])
 })
 
+test.for([
+  ['hears of', false],
+  ['makes', true],
+] as const)('a deletion that the page %s takes no other messages from the device', async (row) => {
+  const { ann, ben, page, open, erase, wait } = await bensPage(3)
+  await open()
+  // It takes a number of which Ben never hears.
+  await ann.ask(group, { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: false })
+  if (row[1]) page.delete(page.bubbles[2]!, false)
+  else await erase(3)
+  await wait()
+  page.open(null)
+  await wait()
+  ben.reload()
+  await wait()
+  expect(ben.page.rows[0].latestMessage()?.content).toBe('a2')
+})
+
 test('a file that is sent without a connection goes when that is back', async () => {
   const { ben, page, line, open, wait } = await bensPage(0)
   await open()
