@@ -1,11 +1,9 @@
 import type { SessionId } from '../chat/command.ts'
+import { clearMark } from '../chat/json-merge.ts'
 import { maxQueryLength } from '../chat/search-query.ts'
 import { ownJson } from '../limits.ts'
 import type { KeptPages } from './kept-pages.ts'
 import type { Subscriber } from './topics.ts'
-
-/** As a whole value it means "clear" (protocol.md 2.1). */
-const clear = '\u2421'
 
 /**
  * What sessions search for, until they leave `fnd`. An address book takes several times the memory of its session, and a user may
@@ -29,7 +27,7 @@ export class SearchTexts {
     const giveBack = text.length > maxQueryLength ? this.#pages.keep(uid, bytes) : undefined
     if (giveBack === null) return false
     this.forget(sid)
-    if (text !== clear && text !== '')
+    if (text !== clearMark && text !== '')
       this.#texts.set(sid, { text: ownJson(text), ...(giveBack && { giveBack }) })
     return true
   }

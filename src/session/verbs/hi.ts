@@ -10,6 +10,7 @@ import type { Maybe } from '../schema.ts'
 import type { VerbHandler } from '../dispatch.ts'
 import type { Session } from '../session.ts'
 import type { Json } from '../../chat/command.ts'
+import { clearMark } from '../../chat/json-merge.ts'
 
 /** So many characters of what clients say about themselves are kept. */
 const maxUserAgent = 256
@@ -105,7 +106,7 @@ const versionPattern = /^v?(\d{1,3})\.(\d{1,3})(\.\d{1,9})?([-+.].{0,64})?$/
 /** Returns true if the device has changed. The single character U+2421 removes it. */
 function setDevice(session: Session, said: string | null | undefined): boolean {
   if (said === undefined || said === null || said === '') return false
-  const device = said === '\u2421' ? '' : cut(said, maxDevice)
+  const device = said === clearMark ? '' : cut(said, maxDevice)
   const isNew = device !== session.device
   session.device = device
   return isNew
