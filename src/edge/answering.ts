@@ -7,7 +7,6 @@ import { partitionOf } from '../ids/routing-key.ts'
 import { meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { limits } from '../limits.ts'
 import type { Clock, Metrics, Timers } from '../ports.ts'
 import { payerOf } from './addressee.ts'
 import type { Answer } from './answer.ts'
@@ -19,6 +18,7 @@ import { historySteps } from './history-steps.ts'
 import { bytesOfReactions } from './kept-pages.ts'
 import type { KeptPages } from './kept-pages.ts'
 import { ListFrames } from './list-frames.ts'
+import { keepsOrder, ListOrder } from './list-order.ts'
 import type { ListRows } from './list-rows.ts'
 import { ListTurns } from './list-turns.ts'
 import { LongAnswers } from './long-answers.ts'
@@ -28,7 +28,6 @@ import { lightMembers, memberRows } from './member-rows.ts'
 import { findMessageAt } from './message-at.ts'
 import { searchTopic, searchTopics, unreadableTopic } from './message-search.ts'
 import type { MessageSearch } from './message-search.ts'
-import { mayUndoNews } from './news-holds.ts'
 import { neededList, readable } from './phone-apps.ts'
 import type { Proxies } from './proxies.ts'
 import { readAs, refusalIn, usualPage } from './reads.ts'
@@ -79,13 +78,13 @@ export class Answering {
   readonly #deps: AnsweringDeps
   readonly #long: LongAnswers
   readonly #lists: ListTurns
-  /** By session and topic: the end of all answers with lists or descriptions that are being written. */
-  readonly #open = new Map<string, Promise<unknown>>()
+  readonly #order: ListOrder
 
   constructor(deps: AnsweringDeps) {
     this.#deps = deps
     this.#long = new LongAnswers(deps.metrics, deps.debts, deps.longAnswerBytes)
     this.#lists = new ListTurns(deps)
+    this.#order = new ListOrder(deps, this.#long)
   }
 
   /** True if the session has so many open answers that it must wait for one of them. */
@@ -131,39 +130,28 @@ export class Answering {
       giveBack = pages.keep(payer, bytesOfReactions(part.value))
       return giveBack === null ? droppedReactions : part
     })
-    const write = (it: Answer) => this.#writeParts(it, waiting, page)
-    const written = mayUndoNews(parts, answer.search) ? this.#inOrder(answer, write) : write(answer)
-    return written.finally(() => giveBack?.())
+    return this.#inOrder(answer, waiting, page).finally(() => giveBack?.())
   }
 
-  /** No news corrects a list of an earlier stay, because the session was away. So what a `{sub}` asks for comes behind it. */
-  #inOrder(answer: Answer, write: (answer: Answer) => Promise<void>): Promise<void> {
-    const { subscriber, topic } = answer.reader
-    const key = `${subscriber.sid} ${topic}`
-    const earlier = this.#open.get(key)
-    const waits = earlier !== undefined && answer.isAnswered
-    const written = waits ? this.#inTurn(answer, earlier).then(write) : write(answer)
-    const all = Promise.allSettled([earlier, written]).then(() => {
-      if (this.#open.get(key) === all) this.#open.delete(key)
-    })
-    this.#open.set(key, all)
-    return written
+  /** Later answers do not wait for the messages behind the last list: a slow client may take long for them. */
+  async #inOrder(answer: Answer, parts: readonly ReplyPart[], page: NextPage): Promise<void> {
+    const end = parts.findLastIndex((part) => keepsOrder(part, answer)) + 1
+    const write = (isLate: boolean) => this.#writeParts(answer, parts.slice(0, end), page, isLate)
+    if (end > 0) await this.#order.inTurn(answer, write)
+    await this.#writeParts(answer, parts.slice(end), page)
   }
 
-  /** Gives the answer with a new deadline. It is as old as its request, and would undo news that overtook it while it waited. */
-  async #inTurn(answer: Answer, earlier: Promise<unknown>): Promise<Answer> {
-    const { subscriber, topic } = answer.reader
-    const goOn = this.#deps.proxies.get(topic)?.sessions.get(subscriber.sid)?.prolongHold()
-    await this.#long.wait(subscriber, earlier)
-    goOn?.()
-    return { ...answer, until: this.#deps.clock.monotonic() + limits.requestDeadlineMs }
-  }
-
-  async #writeParts(answer: Answer, parts: readonly ReplyPart[], page: NextPage): Promise<void> {
+  async #writeParts(
+    answer: Answer,
+    parts: readonly ReplyPart[],
+    page: NextPage,
+    isLate = false,
+  ): Promise<void> {
     const { reader, to, ts } = answer
     const { subscriber } = reader
     for (const part of parts) {
       if (part.kind === 'ctrl') subscriber.deliver(replyMessage(to, part, ts))
+      else if (isLate && keepsOrder(part, answer)) subscriber.deliver(noOwnerMessage(to, ts))
       else if (part.kind === 'history') await this.#writeMessages(answer, part, page)
       else if (part.kind === 'list') await this.#writeList(answer, part)
       else if (part === droppedReactions) await this.#write(answer, this.#reactions(answer))
