@@ -205,7 +205,8 @@ export class Hub implements Topics {
         this.#requests.command(from, request, checked, entering, done, until ?? withCard),
       )
     }
-    this.#requests.command(from, request, command, attached, done, until)
+    const ended = attached ? this.#publishes.ahead(from, request, done) : done
+    this.#requests.command(from, request, command, attached, ended, until)
   }
 
   act(from: Subscriber, request: TopicRequest, done: () => void): void {

@@ -33,8 +33,9 @@ interface Held {
 }
 
 /**
- * The publishes of one session to one topic that may not go yet, in their order. The first goes when two things hold:
+ * The publishes of one session to one topic that may not go yet, in their order. The first goes when three things hold:
  *
+ * - No *ban* that the session has sent before it is under way. While the topic moves, that may wait at the last owner.
  * - It is the *turn* of its producer: no publish of another one is under way. The owner sees a hole only in the numbers of one
  *   producer, so it could not keep their order (P2).
  * - The *window* has room. There is one only after the owner had too much to do, and only for publishes that the session numbers.
@@ -49,6 +50,7 @@ export class PublishLine {
   #uid = ''
   #producer = ''
   #underWay = 0
+  #bans = 0
   #window: PublishWindow | null = null
   /** A function stands for anything else that must not overtake the publishes. Null if nothing waits. */
   #waiting: (Held | (() => void))[] | null = null
@@ -59,7 +61,7 @@ export class PublishLine {
   }
 
   get isIdle(): boolean {
-    return this.#underWay === 0 && this.#waiting === null
+    return this.#underWay === 0 && this.#bans === 0 && this.#waiting === null
   }
 
   get hasWaiting(): boolean {
@@ -85,6 +87,16 @@ export class PublishLine {
     if (this.#waiting === null) return then()
     this.#waiting.push(then)
     if (this.#isPressed) this.#goOn(0) // no answer has just come, and the latest one may be old
+  }
+
+  /** A ban goes, and later publishes wait. Call the result when it has ended. `hasFailed`: they are refused, for it may not hold. */
+  ban(): (hasFailed: boolean) => void {
+    this.#bans++
+    return (hasFailed) => {
+      this.#bans--
+      if (hasFailed) this.#voidFrom(0)
+      this.#goOn(0)
+    }
   }
 
   /** The owner had too much to do for a publish that is about to end. Without others under way there is no hole to fear. */
@@ -128,6 +140,7 @@ export class PublishLine {
   }
 
   #mayGo(publish: LinedPublish): boolean {
+    if (this.#bans > 0) return false
     if (this.#underWay === 0) return true
     if (!this.#hasTurn(publish)) return false
     return this.window === null || this.window.hasRoom(this.#underWay) || this.#isPressed

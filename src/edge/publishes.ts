@@ -1,4 +1,5 @@
-import type { PubCommand, SessionId } from '../chat/command.ts'
+import { J, parseMode, R } from '../chat/access-mode.ts'
+import type { Command, PubCommand, SessionId } from '../chat/command.ts'
 import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import { replies } from '../chat/replies.ts'
 import type { CtrlPart } from '../chat/replies.ts'
@@ -12,13 +13,14 @@ import type { Clock, Metrics } from '../ports.ts'
 import { addressee, loginBehind, payerOf } from './addressee.ts'
 import type { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
+import { changedMember } from './crossed-rights.ts'
 import { EndedProducers } from './ended-producers.ts'
 import { Numbering } from './numbering.ts'
 import { failedPublishes, OutgoingPublish } from './outgoing-publish.ts'
 import type { OutgoingDeps, SpanSlot } from './outgoing-publish.ts'
 import { errorMessage, replyMessage } from './render.ts'
 import { Unanswered } from './topics.ts'
-import type { Subscriber, TopicRequest } from './topics.ts'
+import type { Done, Subscriber, TopicRequest } from './topics.ts'
 import type { WorkDebts } from './work-debts.ts'
 
 /** As `Hub.order`. `payer`: who is charged for it. */
@@ -29,7 +31,7 @@ type OrderEntity = (
   payer?: string,
 ) => Promise<EntityResponse | Unanswered>
 
-/** Takes the publishes of sessions, and keeps their other requests behind them. */
+/** Takes the publishes of sessions, and keeps them in order with their other requests. */
 export class Publishes {
   readonly #deps: OutgoingDeps
   readonly #order: OrderEntity
@@ -51,7 +53,7 @@ export class Publishes {
     )
     const gauge = metrics.gauge(
       'publishes_held',
-      'Publishes that wait here because their owner had too much to do, or for those of another producer',
+      'Publishes that wait here because their owner had too much to do, for those of another producer, or for a ban',
     )
     let held = 0
     const count = (more: number): void => gauge.set((held += more))
@@ -107,6 +109,16 @@ export class Publishes {
     line.behind(() => (from.hasEnded ? done() : then(until)))
   }
 
+  /** If the request is a ban, the session's later publishes to the topic wait for it. Call the result in place of `done`. */
+  ahead(from: Subscriber, { topic, command }: TopicRequest, done: () => void): Done {
+    if (!isBan(command, from.uid)) return done
+    const ended = this.#deps.numbering.of(from, topic)?.line.ban()
+    return (failure) => {
+      ended?.(failure !== undefined)
+      done()
+    }
+  }
+
   /** A method of its own, so that other publishes do not pay for its closure. */
   #later(
     from: Subscriber,
@@ -145,4 +157,12 @@ export class Publishes {
   forget(sid: SessionId): void {
     this.#deps.numbering.forget(sid)
   }
+}
+
+/** True if somebody else is to get no more messages: they are banned or removed, or lose the right to read. */
+function isBan(command: Command, uid: UserId): boolean {
+  if ((changedMember(command, uid) ?? uid) === uid) return false
+  if (command.kind !== 'set') return true
+  const mode = parseMode(command.sub?.mode ?? '') ?? J | R
+  return (mode & (J | R)) !== (J | R)
 }

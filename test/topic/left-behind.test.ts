@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
+import { limits } from '../../src/limits.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { LateLinks } from './late-links.ts'
 
@@ -43,3 +44,54 @@ test.for([
     expect(ids.map((id) => ann.answer(id).code)).toEqual(codes)
   },
 )
+
+/** Ann's change is held up on its way to node 1, she writes at once, and node 2 takes the group over. */
+async function writtenBehind(change: Change) {
+  const { world, clients } = await Scene.make({ nodes: 3, owner: 1, place: () => 3 }, 3)
+  const [ann, ben, cem] = [clients[0]!, clients[1]!, clients[2]!]
+  const late = new LateLinks(world)
+  late.hold(3, 1)
+  const ids = [ann.send(group, change(ben.uid, cem.uid)), ann.publish(group, 'one')]
+  await world.settle(10)
+  world.groupOf(group).elect(2)
+  await world.settle(100)
+  ids.push(ann.publish(group, 'two'))
+  await world.settle(100)
+  const codes = () => ids.map((id) => ann.answer(id)?.code)
+  const read = () => [ben, cem].map((it) => it.data(group).map(([, text]) => text))
+  return { world, ann, late, codes, read }
+}
+
+test.for([
+  ['a ban', give(0, 'N')],
+  ['a ban that leaves R', give(0, 'RW')],
+  ['a removal', remove],
+  ['the end of the right to read', give(0, 'JW')],
+] as const)('no message overtakes %s while the topic moves', async ([, change]) => {
+  const { world, late, codes, read } = await writtenBehind(change)
+  late.release(3, 1)
+  await world.settle(1_000)
+  expect(read()).toEqual([[], ['one', 'two']])
+  expect(codes()).toEqual([200, 202, 202])
+})
+
+test.for(['is silent', 'is lost'])(
+  'messages behind a ban are refused if its owner %s, and later ones go',
+  async (fate) => {
+    const { world, ann, late, codes, read } = await writtenBehind(give(0, 'N'))
+    if (fate === 'is lost') late.reset(3, 1)
+    await world.settle(limits.requestDeadlineMs - 100)
+    expect(codes()).toEqual([504, 503, 503])
+    ann.publish(group, 'three')
+    await world.settle()
+    expect(read()[1]).toEqual(['three'])
+  },
+)
+
+test.for([
+  ['a name', name('one')],
+  ['rights that still let somebody read', give(0, 'JR')],
+] as const)('messages do not wait for %s', async ([, change]) => {
+  const { codes } = await writtenBehind(change)
+  expect(codes()).toEqual([undefined, 202, 202])
+})
