@@ -20,7 +20,7 @@ import { failedPublishes, OutgoingPublish } from './outgoing-publish.ts'
 import type { OutgoingDeps, SpanSlot } from './outgoing-publish.ts'
 import { errorMessage, replyMessage } from './render.ts'
 import { Unanswered } from './topics.ts'
-import type { Done, Subscriber, TopicRequest } from './topics.ts'
+import type { EndCommand, Subscriber, TopicRequest } from './topics.ts'
 import type { WorkDebts } from './work-debts.ts'
 
 /** As `Hub.order`. `payer`: who is charged for it. */
@@ -110,7 +110,7 @@ export class Publishes {
   }
 
   /** If the request is a ban, the session's later publishes to the topic wait for it. Call the result in place of `done`. */
-  ahead(from: Subscriber, { topic, command }: TopicRequest, done: () => void): Done {
+  ahead(from: Subscriber, { topic, command }: TopicRequest, done: () => void): EndCommand {
     if (!isBan(command, from.uid)) return done
     const ended = this.#deps.numbering.of(from, topic)?.line.ban()
     return (failure) => {
@@ -160,7 +160,7 @@ export class Publishes {
 }
 
 /** True if somebody else is to get no more messages: they are banned or removed, or lose the right to read. */
-function isBan(command: Command, uid: UserId): boolean {
+export function isBan(command: Command, uid: UserId): boolean {
   if ((changedMember(command, uid) ?? uid) === uid) return false
   if (command.kind !== 'set') return true
   const mode = parseMode(command.sub?.mode ?? '') ?? J | R

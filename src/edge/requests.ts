@@ -28,7 +28,7 @@ import { awaitOwnNews } from './own-news.ts'
 import type { Proxies } from './proxies.ts'
 import { AwaitedPage, pageOf } from './reads.ts'
 import { errorMessage, replyMessage } from './render.ts'
-import type { Done, Subscriber, TopicRequest } from './topics.ts'
+import type { EndCommand, Subscriber, TopicRequest } from './topics.ts'
 import { changeWork, work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
 
@@ -87,7 +87,7 @@ export class Requests {
     request: TopicRequest,
     command: Command,
     place: Attachment | boolean,
-    done: Done,
+    done: EndCommand,
     until = this.#clock.monotonic() + limits.requestDeadlineMs,
     isDoubted = false,
   ): void {
@@ -171,7 +171,7 @@ export class Requests {
     request: TopicRequest,
     place: Attachment | boolean,
     why: ErrorCode,
-    done: Done,
+    done: EndCommand,
   ): void {
     this.#notEntered(from, request, place)
     this.fail(from, request, why)
@@ -185,7 +185,7 @@ export class Requests {
     command: Command,
     place: Attachment | boolean,
     users: readonly UserId[],
-    done: Done,
+    done: EndCommand,
     until: number,
     doubt: boolean,
   ): void {
@@ -215,7 +215,7 @@ export class Requests {
     command: Command,
     place: Attachment | boolean,
     claims: Claims,
-    done: Done,
+    done: EndCommand,
     until: number,
     doubt: boolean,
   ): void {

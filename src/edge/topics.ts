@@ -9,7 +9,7 @@ import type { MessageRun, ServerMessage } from './server-message.ts'
 import type { WorkDebts } from './work-debts.ts'
 
 /** A request has ended. `failure`: it has got this error in place of an answer of the topic. */
-export type Done = (failure?: ErrorCode) => void
+export type EndCommand = (failure?: ErrorCode) => void
 
 /** A session that has logged in. */
 export interface Principal {

@@ -1,6 +1,7 @@
 import { J, P, R } from '../../src/chat/access-mode.ts'
 import type { EntityResponse, EntityRequest, MeRow } from '../../src/chat/ask.ts'
 import { rowOf } from '../../src/chat/verbs.ts'
+import { isBan } from '../../src/edge/publishes.ts'
 import { clientTopicName, kindOf, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
@@ -32,12 +33,15 @@ export async function check(run: ChaosRun): Promise<void> {
   for (const what of run.world.complaints) run.truth.wrong(what)
 }
 
-/** If the answer to what may not be done twice is lost, nobody can ask again: that alone waits for its deadline. */
+/** If the answer to what may not be done twice is lost, nobody can ask again: that alone waits for its deadline, and what is behind such a ban. */
 export function checkNobodyWaits(run: ChaosRun): void {
   const now = run.world.time.monotonic()
   for (const client of run.living) {
-    for (const { id, command, at, done } of client.sent) {
-      const waits = done === 0 && at < now - tolerance && rowOf(command).repeat !== 'once'
+    const [banning, held] = [new Set<string>(), new Set<string>()]
+    for (const { id, topic, command, at } of client.sent.filter(({ done }) => done === 0)) {
+      if (isBan(command, client.uid)) banning.add(topic)
+      if (command.kind === 'pub' && banning.has(topic)) held.add(topic)
+      const waits = at < now - tolerance && rowOf(command).repeat !== 'once' && !held.has(topic)
       if (waits) run.truth.wrong(`${id} ${command.kind} still waits`)
     }
     for (const topic of run.topics) checkStream(run, client, topic)
