@@ -161,6 +161,10 @@ const addressChanges = [
   [`btoa(${codeAndAddress})`, `btoa(String.fromCharCode(...new TextEncoder().encode(${codeAndAddress})))`],
 ]
 
+/** A long code for a password has 20 digits (`longCodeDigits`): `[of the app, ours]`. */
+const codeField = 'id:"enter-confirmation-code",placeholder:e,maxLength:'
+const longCodeChange = [`${codeField}10`, `${codeField}20`]
+
 /** The form for a code had a login token in its address, so in the history. The SDK has that token, too: `[of the app, ours]`. */
 const unprovedChange = ['t.params.token=e.token,', '']
 
@@ -418,7 +422,7 @@ export function changedScript(file, original, version) {
   if (file === 'tinode.prod.js')
     for (const [old, by] of sdkChanges) text = replaced(text, old, by)
   if (text.includes('"password-reset-form"'))
-    for (const [old, by] of addressChanges) text = replaced(text, old, by)
+    for (const [old, by] of [...addressChanges, longCodeChange]) text = replaced(text, old, by)
   if (text.includes('"message_delete_hard")')) text = replaced(text, ...ownMessageChange)
   for (const [old, by] of [...loginChanges, promptChange])
     if (text.includes(old)) text = replaced(text, old, by)

@@ -23,6 +23,8 @@ export type CodeRequest =
       readonly meth: string
       readonly val: string
       readonly hash: string
+      /** That of a long code, which is sent in its place if the answer is 'long'. Owners up to 0.4.7 ignore it. */
+      readonly longHash?: string
     }
   /** User: the address that waits to be proved, if another code may be sent there. → string | null */
   | { readonly kind: 'code-pending'; readonly meth: string }
@@ -74,13 +76,15 @@ interface SentCode {
   /** Codes since `since`, which limits how many may be guessed at and how much is sent. */
   readonly sent: number
   readonly since: number
+  /** It is too long to be guessed, so wrong answers do not count. Owners up to 0.4.7 count them. */
+  readonly isLong?: true
   /** The session that is using it, and until when it may, ms. */
   readonly held?: { readonly by: SessionId; readonly until: number }
 }
 
-/** Wrong answers to one code. Above: no answer is right any more. */
+/** Wrong answers to one short code. Above: no answer is right any more. */
 const maxTries = 3
-/** Codes for one purpose and method in `windowMs`. Above: none is sent. */
+/** Short codes for one purpose and method in `windowMs`. Above: none is sent, or a long one for a password. */
 const maxCodes = 5
 const windowMs = 3_600_000
 /** A user who is still asked for a code gets another one after this time. */
@@ -91,7 +95,7 @@ export const codeHeldMs = 10_000
 export const maxProved = 16
 const lifetimeMs: Readonly<Record<CodePurpose, number>> = { proof: 86_400_000, reset: 900_000 }
 
-export type CodeCreated = 'ok' | 'too-many'
+export type CodeCreated = 'ok' | 'long' | 'too-many'
 export type CodeChecked = { readonly val: string } | 'wrong' | 'spent' | 'none'
 
 /** The addresses by which a user can be reached (protocol.md 8.5), and the codes that were sent to them. */
@@ -118,25 +122,42 @@ export class ProvedAddresses {
     return this.#proved.some((it) => it.meth === meth && (val === undefined || it.val === val))
   }
 
-  /** A code is about to be sent. It replaces the one before, so a method has one address that is not proved yet. */
-  create(purpose: CodePurpose, { meth, val }: Proved, hash: string, now: number): CodeCreated {
+  /**
+   * A code is about to be sent. It replaces the one before, so a method has one address that is not proved yet.
+   *
+   * Strangers can ask for all short codes for a password, and spoil each by wrong answers. When none is left a long one is
+   * sent, which they can neither spoil nor have replaced.
+   */
+  create(
+    purpose: CodePurpose,
+    { meth, val }: Proved,
+    hash: string,
+    now: number,
+    longHash?: string,
+  ): CodeCreated {
     const key = keyOf(purpose, meth)
     const before = this.#codes.get(key)
+    const lifetime = lifetimeMs[purpose]
+    const isFresh = before !== undefined && !areApart(before.expiresAt - lifetime, now, lifetime)
+    if (isFresh && before.isLong) return before.hash === longHash ? 'long' : 'too-many'
     const isOld = before === undefined || areApart(before.since, now, windowMs)
     const [sent, since] = isOld ? [1, now] : [before.sent + 1, before.since]
-    if (sent > maxCodes) return 'too-many'
-    const expiresAt = now + lifetimeMs[purpose]
-    this.#codes.set(key, { val, hash, expiresAt, tries: 0, sent, since })
-    this.dirty = true
-    return 'ok'
+    const code = { val, hash, expiresAt: now + lifetime, tries: 0, sent, since }
+    if (sent <= maxCodes) {
+      this.#set(key, code)
+      return 'ok'
+    }
+    const stillWorks = isFresh && before.hash !== '' && !isSpoiled(before)
+    if (longHash === undefined || stillWorks) return 'too-many'
+    this.#set(key, { ...code, hash: longHash, isLong: true })
+    return 'long'
   }
 
   /** A new account remembers where its first code is to go, in case none is sent. No answer is right until one is. */
   expect({ meth, val }: Proved, now: number): void {
     const expiresAt = now + lifetimeMs.proof
     const spent = { val, hash: 'unsent', expiresAt, tries: maxTries, sent: 0, since: now }
-    this.#codes.set(keyOf('proof', meth), spent)
-    this.dirty = true
+    this.#set(keyOf('proof', meth), spent)
   }
 
   /** The address that waits to be proved, if its last code was sent long enough ago to send another. */
@@ -154,17 +175,13 @@ export class ProvedAddresses {
     const key = keyOf(purpose, meth)
     const code = this.#codes.get(key)
     if (code === undefined || code.hash === '') return 'none'
-    if (code.tries >= maxTries || code.expiresAt <= now) return 'spent'
+    if (isSpoiled(code) || code.expiresAt <= now) return 'spent'
     if (code.hash !== hash) {
-      this.#codes.set(key, { ...code, tries: code.tries + 1 })
-      this.dirty = true
+      if (!code.isLong) this.#set(key, { ...code, tries: code.tries + 1 })
       return 'wrong'
     }
     if (code.held !== undefined && code.held.by !== by && now < code.held.until) return 'spent'
-    if (by !== undefined) {
-      this.#codes.set(key, { ...code, held: { by, until: now + codeHeldMs } })
-      this.dirty = true
-    }
+    if (by !== undefined) this.#set(key, { ...code, held: { by, until: now + codeHeldMs } })
     return { val: code.val }
   }
 
@@ -226,9 +243,17 @@ export class ProvedAddresses {
     const key = keyOf(purpose, meth)
     const code = this.#codes.get(key)
     if (code === undefined || code.hash === '') return
-    this.#codes.set(key, { ...code, val: '', hash: '' })
+    this.#set(key, { ...code, val: '', hash: '' })
+  }
+
+  #set(key: string, code: SentCode): void {
+    this.#codes.set(key, code)
     this.dirty = true
   }
+}
+
+function isSpoiled({ isLong, tries }: SentCode): boolean {
+  return !isLong && tries >= maxTries
 }
 
 function keyOf(purpose: CodePurpose, meth: string): string {

@@ -27,11 +27,11 @@ export function answerCode(
   if (account.state !== 'ok') return respond(null)
   switch (ask.kind) {
     case 'code-create': {
-      const { purpose, meth, val, hash } = ask
+      const { purpose, meth, val, hash, longHash } = ask
       // Only a proved address can set a new password, and only who has a login name has one.
       const isTheirs = account.login !== undefined && credentials.has(meth, val)
       if (purpose === 'reset' && !isTheirs) return respond(null)
-      return respond(credentials.create(purpose, { meth, val }, hash, now))
+      return respond(credentials.create(purpose, { meth, val }, hash, now, longHash))
     }
     case 'code-pending':
       return respond(credentials.pending(ask.meth, now))

@@ -56,7 +56,7 @@ export interface CodesDeps {
   readonly owed?: Owed
 }
 
-/** Codes to one e-mail address or phone number per hour and node, whoever asks. Above: none is sent. */
+/** Codes for one purpose to one e-mail address or phone number per hour and node, whoever asks. Above: none is sent. */
 const codesPerHour = 20
 /** Requests for a new password from one network address per minute. Above: 429. */
 const resetsPerMinute = 10
@@ -65,6 +65,11 @@ const resetsPerMinute = 10
  * addresses they would have an account within a month. Tinode's page takes up to ten.
  */
 const digits: Readonly<Record<CodePurpose, number>> = { proof: 6, reset: 9 }
+/**
+ * Guesses at a long code are not counted. Each costs a node the hash of a password, and even with 100,000 a second they have
+ * less than a thousandth of the chance that the short codes give.
+ */
+export const longCodeDigits = 20
 /** Claims of a name that are tried while it, or another of the user's, is being given up. Above: 503. */
 const maxClaims = 3
 
@@ -268,28 +273,34 @@ export class Codes {
    * is stored can be guessed at. A code that the account refuses does not count, or one account could use it up.
    */
   async #sendRationed(uid: UserId, message: Omit<CodeMessage, 'code'>): Promise<Refusal | null> {
-    const target = `${message.meth}:${message.val}`
+    const target = `${message.purpose} ${message.meth}:${message.val}`
     if (!this.#targets.admits(target, this.#deps.clock.monotonic())) return refusal('rate-limited')
-    const why = await this.#send(uid, { ...message, code: this.#newCode(message.purpose) })
+    const why = await this.#send(uid, message)
     if (why?.error === 'rate-limited' || why?.error === 'denied') this.#targets.giveBack(target)
     return why
   }
 
-  async #send(uid: UserId, message: CodeMessage): Promise<Refusal | null> {
-    const { purpose, meth, val, code } = message
-    const hash = hashOf(uid, purpose, meth, code)
-    const order = { kind: 'code-create', purpose, meth, val, hash } as const
-    const created = await this.#deps.topics.order(uid, order)
+  /** For a password the account chooses between a short code and a long one. */
+  async #send(uid: UserId, message: Omit<CodeMessage, 'code'>): Promise<Refusal | null> {
+    const { purpose, meth, val } = message
+    const { fixedCode, topics, sender } = this.#deps
+    const short = fixedCode || randomDigits(digits[purpose])
+    const long = fixedCode || randomDigits(longCodeDigits)
+    const hashes = {
+      hash: hashOf(uid, purpose, meth, short),
+      ...(purpose === 'reset' && { longHash: hashOf(uid, purpose, meth, long) }),
+    }
+    const created = await topics.order(uid, { kind: 'code-create', purpose, meth, val, ...hashes })
     if (created instanceof Unanswered) return refusal(created.why)
     if (created === 'too-many') return refusal('rate-limited')
-    if (created !== 'ok') return refusal('denied')
-    return this.#deps.sender.send(message) ? null : refusal('queue-full')
+    if (created !== 'ok' && created !== 'long') return refusal('denied')
+    const code = created === 'long' ? long : short
+    return sender.send({ ...message, code }) ? null : refusal('queue-full')
   }
+}
 
-  #newCode(purpose: CodePurpose): string {
-    const length = digits[purpose]
-    return this.#deps.fixedCode || String(randomInt(10 ** length)).padStart(length, '0')
-  }
+function randomDigits(length: number): string {
+  return Array.from({ length }, () => randomInt(10)).join('')
 }
 
 function isRightCode(answer: EntityResponse): answer is RightCode {

@@ -19,6 +19,8 @@ export const byCode = (code: string, address: string, password: string) => ({
 export class AccountEdges {
   /** All that any of them has sent. */
   readonly mails: CodeMessage[] = []
+  /** Those of their codes that the account has taken as long ones. */
+  readonly longCodes = new Set<string>()
   readonly #world: World
   readonly #required: readonly string[]
   #count = 0
@@ -38,9 +40,18 @@ export class AccountEdges {
     }
     const mint = { user: () => userIdFromBigInt(BigInt(5_000 + this.#count++)) }
     const sender = { methods: ['email'], send: (mail: CodeMessage) => this.mails.push(mail) > 0 }
-    const next = () => String(this.#count++)
+    let drawn = ''
+    const next = () => (drawn = String(this.#count++))
+    const { topics } = edge.deps
+    const order: typeof topics.order = async (...request) => {
+      const code = drawn
+      const answer = await topics.order(...request)
+      if (answer === 'long') this.longCodes.add(code)
+      return answer
+    }
     const codes = new Codes({
       ...edge.deps,
+      topics: { ask: (...request) => topics.ask(...request), order },
       sender,
       required: this.#required,
       // No two requests get the same, and a seed always gets the same.

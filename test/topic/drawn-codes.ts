@@ -273,7 +273,8 @@ class CodeUsers implements Story {
           it.ended < begun,
       )
       if (mail < 0) return ['a wrong code works']
-      if (guesses.length >= maxTries) return [`${code} works after ${guesses.length} wrong ones`]
+      if (guesses.length >= maxTries && !this.#all.longCodes.has(code!))
+        return [`${code} works after ${guesses.length} wrong ones`]
       // Who has an address may prove it again with the same code, until they remove it.
       const first = used.find((it) => it !== deed && it.code === code && it.begun < begun)
       const isBetween = (it: Deed) =>
@@ -307,7 +308,7 @@ class CodeUsers implements Story {
     const before = this.#all.mails.length
     this.#forgets(user)
     await pass(world, 0)
-    if (this.#all.mails.length === before) return [] // they have had all codes of this hour
+    if (this.#all.mails.length === before) return [] // the last code of this hour still works, or was long
     const reset = this.#resets(user, this.#all.mails.at(-1)!.code)
     const statuses = [await answer(reset), await answer(this.#logsIn(user, reset.password!))]
     const other = await truthOf<AccountFacts>(world, this.#users[1]!.uid, { kind: 'account' })
@@ -332,8 +333,8 @@ class CodeUsers implements Story {
 }
 
 /**
- * People reset and change their passwords, guess at codes, and all want one address. A code works once, and not after three wrong
- * ones. A new password holds, and an address has one user (protocol.md 8.5, 8.6).
+ * People reset and change their passwords, guess at codes, and all want one address. A code works once, and a short one not after
+ * three wrong ones. A new password holds, and an address has one user (protocol.md 8.5, 8.6).
  */
 export const codes: Tell = ({ world, clients }, dice) => {
   for (const client of clients) client.gone()
