@@ -1,9 +1,16 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { SearchQuery, SearchTerm } from './search-query.ts'
-import { isImmutable, isUnique } from './tag-list.ts'
 
-/** An alias, login or address counts as much as so many other tags, which anybody can set (protocol.md 8.8). */
-const nameWeight = 20
+/**
+ * What a tag counts by its prefix. Others count 1 (protocol.md 8.8). One word may find an address, a login and an alias of
+ * three users. So a login outweighs an alias with all the words of a query, and a proved address outweighs all of that.
+ */
+const weights: ReadonlyMap<string, number> = new Map([
+  ['alias:', 20],
+  ['basic:', 100],
+  ['email:', 200],
+  ['tel:', 200],
+])
 
 /** A user or group that a search has found, with the tags that matched. */
 export interface Hit {
@@ -77,6 +84,6 @@ export function rankHits<T extends Hit & { readonly subcnt?: number | undefined 
 
 function weight({ matched }: Hit): number {
   let sum = 0
-  for (const tag of matched) sum += isUnique(tag) || isImmutable(tag) ? nameWeight : 1
+  for (const tag of matched) sum += weights.get(tag.slice(0, tag.indexOf(':') + 1)) ?? 1
   return sum
 }

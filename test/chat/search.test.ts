@@ -3,6 +3,7 @@ import { findHits, rankHits } from '../../src/chat/rank.ts'
 import { maxTerms, parseSearch, tagsInQuery, uniqueTag } from '../../src/chat/search-query.ts'
 import { anna, ben, team } from './world.ts'
 import { meTopic } from '../../src/ids/topic-name.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
 
 /** Terms as written, without what they may also stand for. */
 function terms(text: string): { and: string[]; or: string[] } | null {
@@ -109,4 +110,22 @@ test('hits and their rank', () => {
     topic: a,
     matched: ['travel', 'london'],
   })
+})
+
+test('no alias stands before the same login name, and neither before a proved number', () => {
+  const [a, b] = [meTopic(anna), meTopic(ben)]
+  const first = (text: string, hers: string, his: readonly string[]) => {
+    const carriers = new Map([
+      [hers, [a]],
+      ...his.map((tag) => [tag, [b, team]] as [string, TopicName[]]),
+    ])
+    const hits = findHits(parseSearch(text)!, carriers)
+    return rankHits(hits.map((hit) => ({ ...hit, subcnt: hit.topic === team ? 5 : 0 })))[0]!.topic
+  }
+  const words = Array.from({ length: maxTerms - 1 }, (_, i) => `word${i}`)
+  expect(first('anna', 'basic:anna', ['alias:anna'])).toBe(a)
+  expect(first(`anna,${words.join()}`, 'basic:anna', ['alias:anna', 'anna', ...words])).toBe(a)
+  const number = '2025550123'
+  const posing = [number, `alias:${number}`, `basic:${number}`, ...words]
+  expect(first(`${number},${words.join()}`, `tel:+1${number}`, posing)).toBe(a)
 })
