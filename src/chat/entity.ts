@@ -86,6 +86,8 @@ export interface ChatLimits {
   readonly reactions: readonly string[]
   /** The memory of one topic's reactions, edits and attachments, bytes. Above: further ones are refused. Missing: any. */
   readonly maxBytesAboutMessages?: number
+  /** Methods by which new users must prove an address. Missing: none. */
+  readonly requiredCredentials?: readonly string[]
 }
 
 /**

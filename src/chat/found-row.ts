@@ -2,11 +2,13 @@ import { channelReaderMode } from './access-mode.ts'
 import type { EntityRequest, FoundRow } from './ask.ts'
 import { pickColumns, shownColumns } from './columns.ts'
 import type { ShownColumns } from './columns.ts'
+import type { ChatLimits } from './entity.ts'
 import { shownCount } from './open-group.ts'
 import { newcomerMode } from './rights.ts'
 import { withNameOnly } from './short-card.ts'
 import type { TopicState } from './topic-state.ts'
-import type { Account } from './user-record.ts'
+import { unproved } from './user-credentials.ts'
+import type { UserRecord } from './user-record.ts'
 
 type Question = Extract<EntityRequest, { kind: 'found-row' }>
 type Carrier = ShownColumns & { readonly tags: readonly string[] }
@@ -29,10 +31,17 @@ export function foundGroup(s: TopicState, asked: Question): FoundRow | null {
   }
 }
 
-/** The same for a user. */
-export function foundUser(account: Account | null, asked: Question): FoundRow | null {
+/** The same for a user. Only root finds those who may not log in. */
+export function foundUser(
+  record: UserRecord,
+  asked: Question,
+  limits: ChatLimits,
+): FoundRow | null {
+  const { account } = record
   const { level, tag } = asked
-  if (account === null || (account.state !== 'ok' && level !== 'root')) return null
+  if (account === null) return null
+  const isUnproved = unproved(record).some((meth) => limits.requiredCredentials?.includes(meth))
+  if ((account.state !== 'ok' || isUnproved) && level !== 'root') return null
   if (tag !== undefined && !account.tags.includes(tag)) return null
   return {
     updated: account.updated,

@@ -111,7 +111,7 @@ export class User implements Entity {
         return { ...respond(true), events: [{ kind: 'pres', ...notice, needs: 0, anyOf: 0 }] }
       }
       case 'found-row':
-        return respond(ask.uid === this.name ? null : foundUser(account, ask))
+        return respond(ask.uid === this.name ? null : foundUser(this.#record, ask, env.limits))
       case 'alias-or-end': {
         const row = account?.state === 'del' ? null : account
         if (ask.restores) return respond(row === null ? { lastEpoch: account?.epoch ?? 0 } : 'live')

@@ -30,10 +30,10 @@ export async function holderOfTag(
     deps.debts.charge(uid, work.question)
     return deps.ask(entity, request, until, uid)
   }
-  const firstShown = async (carriers: readonly string[]) => {
+  const firstShown = async (carriers: readonly string[], carrying: { tag?: string } = { tag }) => {
     for (const carrier of carriers) {
       if (carrier === uid) return carrier
-      const row = await ask(carrier, { kind: 'found-row', uid, level, brief: true, tag })
+      const row = await ask(carrier, { kind: 'found-row', uid, level, brief: true, ...carrying })
       if (row !== null) return row === undefined ? undefined : carrier
     }
     return null
@@ -44,9 +44,10 @@ export async function holderOfTag(
   if (holder === undefined) return undefined
   if (typeof holder === 'string') {
     if (!tag.startsWith('basic:')) return firstShown([holder])
-    // An account hears late of its login name, so it is only asked whether it may log in.
+    // An account hears late of its login name, so it need not carry that, nor be there yet.
     const serial = level === 'root' ? null : await ask(holder, { kind: 'serial' })
-    return serial === undefined ? undefined : serial === 0 ? null : holder
+    if (serial === undefined) return undefined
+    return serial === null ? holder : firstShown([holder], {})
   }
   const found = await ask(`tag:${tag}`, { kind: 'tag-find', limit: maxTriedCarriers })
   if (found === undefined) return undefined

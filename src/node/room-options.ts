@@ -97,6 +97,7 @@ export function chatLimits({ options }: NodeConfig, entityBytes: number): ChatLi
     keepMessagesS: options['keep-messages-s'],
     reactions: options['allowed-reactions'],
     maxBytesAboutMessages: entityBytes,
+    requiredCredentials: options['required-credentials'],
     callTimeoutS: options['ice-servers'].length === 0 ? 0 : options['call-timeout-s'],
   }
 }

@@ -119,3 +119,15 @@ test('a session with a lower level than its account removes no address', () => {
   expect(codes(world.run(dora, dora, gone, { attached: true, level: 'auth' }))).toEqual([403])
   expect(codes(world.run(dora, dora, gone, { attached: true, level: 'root' }))).toEqual([200])
 })
+
+test('others find a new user only when the addresses that are required now are proved', () => {
+  const world = newcomer()
+  const isFound = (requiredCredentials: string[], level: 'auth' | 'root' = 'auth') => {
+    world.limits = { ...world.limits, requiredCredentials }
+    return world.ask(dora, { kind: 'found-row', uid: anna, level }) !== null
+  }
+  expect(isFound(['email'])).toBe(false)
+  expect([isFound(['email'], 'root'), isFound(['tel']), isFound([])]).toEqual([true, true, true])
+  world.ask(dora, { kind: 'proof-add', meth: 'email', val: 'd@example.org', epoch: 0 })
+  expect(isFound(['email'])).toBe(true)
+})

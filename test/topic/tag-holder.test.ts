@@ -17,15 +17,16 @@ interface Known {
   readonly index?: string
   readonly isInAccount?: true
   readonly isSuspended?: true
+  readonly isUnproved?: true
 }
 
-function entities(tag: string, { name, index, isInAccount, isSuspended }: Known) {
+function entities(tag: string, { name, index, isInAccount, isSuspended, isUnproved }: Known) {
   const answers: Record<string, unknown> = {
     [`name-find nam:${tag}`]: name,
     [`tag-find tag:${tag}`]: index && [index],
     [`account ${ben}`]: { uid: ben, tags: isInAccount ? [tag] : [] },
     [`serial ${ben}`]: isSuspended ? 0 : 1,
-    [`found-row ${ben}`]: isSuspended ? null : {},
+    [`found-row ${ben}`]: isSuspended || isUnproved ? null : {},
   }
   return async (entity: string, { kind }: EntityRequest) =>
     (answers[`${kind} ${entity}`] ?? null) as EntityResponse
@@ -79,6 +80,12 @@ test.each([...unique, 'city:rome'])('%s does not lead to a suspended user', asyn
   const known = { index: ben, isInAccount: true, isSuspended: true } as const
   expect(await holderOf(tag, known)).toBe(204)
   expect(await holderOf(tag, { ...known, name: ben })).toBe(204)
+})
+
+test('a login name leads to nobody whom a search hides, but to an account that is still being made', async () => {
+  expect(await holderOf('basic:benny', { name: ben, isUnproved: true })).toBe(204)
+  const unknown = userIdFromHalves(3, 3)
+  expect(await holderOf('basic:benny', { name: unknown })).toBe(unknown)
 })
 
 test.each(['shop:42', 'device:abc'])(
