@@ -22,6 +22,7 @@ import { TopicState } from './topic-state.ts'
 import { listed, tellModes } from './turn.ts'
 import type { Turn } from './turn.ts'
 import { UserRecord } from './user-record.ts'
+import type { Account } from './user-record.ts'
 
 interface InLife {
   /** {@link lifeOf} the topic, as it answered to the first messages. 0: not known. Missing: the sender is of 0.2.0. */
@@ -277,8 +278,7 @@ export function bringBackAccount(
   account.epoch = Math.max(account.epoch ?? 0, before.account?.epoch ?? 0) + 1
   if (before.account?.leap !== undefined) account.leap = before.account.leap
   account.tags = account.tags.filter((tag) => !isUnique(tag) || claimed.includes(tag))
-  delete account.login
-  delete account.externalId
+  withoutNames(account)
   for (const it of credentials.proved) {
     if (!claimed.includes(`${it.meth}:${it.val}`)) credentials.remove(it)
   }
@@ -291,6 +291,17 @@ export function bringBackAccount(
   listFiles(outbox, {}, account.files)
   outbox.push(audited(env, admin, 'restore user', uid))
   return { state, writes, result: respond('ok', outbox) }
+}
+
+/** If the restore breaks off, somebody else may take the login name. So its tag waits for it. */
+function withoutNames(account: Account): void {
+  const tag = `basic:${account.login}`
+  if (account.login !== undefined && account.tags.includes(tag)) {
+    account.tags = account.tags.filter((it) => it !== tag)
+    account.awaitsLoginTag = true
+  }
+  delete account.login
+  delete account.externalId
 }
 
 /** Unique names must have been claimed. */

@@ -54,6 +54,8 @@ export interface Account extends DescColumns {
   /** When data changed that only the user sees. */
   privateUpdated: number
   login?: string
+  /** It is back from a backup, and gets the tag `basic:…` when it has its login name again. */
+  awaitsLoginTag?: true
   /** As in NewAccount. */
   externalId?: string
   /** Files that the user listed beside the description. */

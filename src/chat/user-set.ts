@@ -99,6 +99,7 @@ export function emptyAccount(account: Account): void {
   account.state = 'del'
   account.tags = []
   delete account.login
+  delete account.awaitsLoginTag
   delete account.externalId
   delete account.files
   for (const name of descColumns) delete account[name]

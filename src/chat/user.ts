@@ -183,6 +183,7 @@ export class User implements Entity {
         return respond(null, [nameFree(this.name, account, `basic:${login}`)])
       }
       const outbox = login === undefined ? [] : rename(this.name, account, login)
+      outbox.push(...awaitedLoginTag(this.name, account))
       if (externalId !== undefined) {
         if (account.state === 'del') outbox.push(nameFree(this.name, account, externalId))
         else account.externalId = externalId
@@ -339,6 +340,15 @@ function rename(uid: UserId, account: Account, login: string): OutboxItem[] {
     { to: `tag:${old}`, fact: { kind: 'tag', target, gone: true } },
     { to: `tag:${tag}`, fact: { kind: 'tag', target, gone: false } },
   ]
+}
+
+/** An account that is back from a backup has its login name again, and so its tag. */
+function awaitedLoginTag(uid: UserId, account: Account): OutboxItem[] {
+  if (account.awaitsLoginTag !== true || account.login === undefined) return []
+  delete account.awaitsLoginTag
+  const tag = `basic:${account.login}`
+  account.tags = [...new Set([...account.tags, tag])].sort()
+  return [{ to: `tag:${tag}`, fact: { kind: 'tag', target: meTopic(uid), gone: false } }]
 }
 
 function validSerial(account: Account | null): number | null {

@@ -5,6 +5,7 @@ import { Name } from '../../src/chat/name.ts'
 import { claimAlias } from '../../src/edge/claim-alias.ts'
 import { Unanswered } from '../../src/edge/topics.ts'
 import type { Topics } from '../../src/edge/topics.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
 import { accountOf, beginAccount, holderOf } from '../../src/session/external-ids.ts'
 import { restorationsOf } from './restorations-of.ts'
 import { carl, dora, team, World } from '../chat/world.ts'
@@ -94,4 +95,43 @@ test('the alias of a restore that broke off is kept for the next one, until its 
   expect(await claimAlias(ask, 'alias:carl', team, 0)).toBe(false)
   w.ask(carl, { kind: 'close', admin, forget: true })
   expect(await claimAlias(ask, 'alias:carl', team, 0)).toBe(true)
+})
+
+/** Carl was deleted, and his restore has broken off before he had his login name again. */
+async function halfRestored(tags: string[]) {
+  const w = new World()
+  const signUp = (uid: UserId) => {
+    const [defacs, login] = [{ auth: 0, anon: 0 }, 'carl']
+    const account = { uid, level: 'auth', at: w.now, login, defacs, tags } as const
+    w.ask('nam:basic:carl', { kind: 'login-create', account, secret: 's', key: uid })
+  }
+  signUp(carl)
+  const rows = [...w.rows.get(carl)!.values()]
+  const login = [...w.rows.get('nam:basic:carl')!.values()][0]!.value
+  w.ask(carl, { kind: 'close', admin })
+  const ask = async (name: string, request: EntityRequest) => w.ask(name, request)
+  const order: Topics['order'] = async (name, request) =>
+    request.kind === 'login-move' ? new Unanswered('queue-full') : ask(name, request)
+  await restorationsOf({ order }).account(carl, rows, login, admin)
+  const resume = () => restorationsOf({ order: ask }).resumeAccount(carl, rows, login)
+  const carriers = () => w.ask('tag:basic:carl', { kind: 'tag-find', limit: 10 })
+  return { w, signUp, resume, carriers }
+}
+
+test('who is back without their login name does not carry its tag beside its next holder', async () => {
+  const { w, signUp, resume, carriers } = await halfRestored(['basic:carl', 'travel'])
+  signUp(dora)
+  expect(await resume()).toMatchObject({ error: 'login-used' })
+  expect(carriers()).toEqual([dora])
+  expect(w.ask(carl, { kind: 'account' })).toMatchObject({ state: 'ok', tags: ['travel'] })
+})
+
+test.each([
+  [['basic:carl', 'travel'], [carl]],
+  [['travel'], []],
+])('the tags %j are whole again with the login name', async (tags, found) => {
+  const { w, resume, carriers } = await halfRestored(tags)
+  expect(await resume()).toMatchObject({ ok: true })
+  expect(carriers()).toEqual(found)
+  expect(w.ask(carl, { kind: 'account' })).toMatchObject({ login: 'carl', tags })
 })
