@@ -103,27 +103,41 @@ export function signIn() {
 /** Reports of one user that are shown. Above: their older ones are not, or a flood would hide those of everybody else. */
 export const mostOfUser = 10
 
+/** Pages of reports that are read. Above: those in the middle are left out, or a flood would keep the view loading. */
+const maxReportPages = 100
+
 /**
- * The latest `most` reports, newest first; how many there are; and `[user, count]` of whoever has sent most. A node gives them by
- * pages, the oldest first.
+ * The latest `most` reports, newest first; how many were read, and whether that is all; and `[user, count]` of whoever has sent
+ * most of these.
  */
 export async function latestReports(most, signal) {
   const [latest, counts] = [[], new Map()]
   let [count, busiest] = [0, ['', 0]]
-  for (let next = 1; next !== null;) {
-    const page = await api(`topics/sys/messages?since=${next}`, { signal })
-    for (const report of page.messages) {
-      const ofUser = latest.filter(({ from }) => from === report.from)
-      if (ofUser.length === mostOfUser) latest.splice(latest.indexOf(ofUser[0]), 1)
-      if (latest.push(report) > most) latest.shift()
-      const sent = (counts.get(report.from) ?? 0) + 1
-      counts.set(report.from, sent)
-      if (sent > busiest[1]) busiest = [report.from, sent]
-    }
-    count += page.messages.length
-    next = page.next
+  const isAll = await readReports(signal, (report) => {
+    const ofUser = latest.filter(({ from }) => from === report.from)
+    if (ofUser.length === mostOfUser) latest.splice(latest.indexOf(ofUser[0]), 1)
+    if (latest.push(report) > most) latest.shift()
+    const sent = (counts.get(report.from) ?? 0) + 1
+    counts.set(report.from, sent)
+    if (sent > busiest[1]) busiest = [report.from, sent]
+    count++
+  })
+  return { latest: latest.toReversed(), count, isAll, busiest }
+}
+
+/** A node gives reports by pages, the oldest first. False: some were left out. */
+async function readReports(signal, take) {
+  let [since, last, isAll] = [1, Infinity, true]
+  for (let left = maxReportPages - 1; left >= 0; left--) {
+    const { messages, next } = await api(`topics/sys/messages?since=${since}`, { signal })
+    for (const report of messages) take(report)
+    if (next === null || next > last) return isAll
+    if (left === maxReportPages / 2) last = (await api('topics/sys', { signal })).seq
+    // The second half of the pages is to end with the newest report, if they hold as many as this one.
+    since = last === Infinity ? next : Math.max(next, last + 1 - left * messages.length)
+    isAll &&= since === next
   }
-  return { latest: latest.toReversed(), count, busiest }
+  return false
 }
 
 /** Users or topics, until there are `enough`. A page may be empty though others follow: each looks at some partitions. */

@@ -51,7 +51,7 @@ const views = {
     return { heads, body, remark: more(page) }
   },
   async reports(signal) {
-    const { latest, count, busiest } = await latestReports(enough, signal)
+    const { latest, count, isAll, busiest } = await latestReports(enough, signal)
     const body = latest.map((it) => [
       date(it.ts),
       it.from,
@@ -59,8 +59,9 @@ const views = {
     ])
     const [user, sent] = busiest
     const flood = sent > mostOfUser ? `, ${sent} of them from ${user}` : ''
-    const all = `There are ${count}${flood}. "flotilla admin reports" shows all.`
-    const older = count > latest.length ? all : ''
+    const read = isAll ? `There are ${count}` : `Only the first and the last were read: ${count}`
+    const all = `${read}${flood}. "flotilla admin reports" reads all.`
+    const older = count > latest.length || !isAll ? all : ''
     const remark = count === 0 ? 'Nobody has reported anything.' : older
     return { heads: ['When', 'From', 'Report'], body, remark, endsInText: true }
   },
