@@ -143,8 +143,10 @@ test('reports reach the operator', async () => {
   expect((await cluster.flotilla('admin', 'reports', '--json')).out).toMatch(/^.+\n$/)
   const { out } = await cluster.flotilla('admin', 'reports')
   expect(out).toContain(`  report: ${group}\n`)
-  expect(out).toContain(`  ·[2J·${'😀'.repeat(495)}… (--json shows all)\n`)
-  expect(out.trimEnd().split('\n')).toHaveLength(1 + 105)
+  expect(out).toContain(`  ·[2J·${'😀'.repeat(494)}… (--json shows all)\n`)
+  const lines = out.trimEnd().split('\n')
+  expect(lines.length).toBeLessThan(1 + 2 * 21 + 1) // a day may end meanwhile
+  expect(out).toMatch(/ and \d+ more on that day /)
   expect(await run('topic', 'remove-all-of', 'sys', 'ben')).toMatchObject({ removed: 105 })
   expect(await run('admin', 'reports')).toEqual({ reports: [] })
 })

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import type { CommandModule } from 'yargs'
 import type { MessagesPage } from '../../admin/people.ts'
-import { reportText } from '../../admin/report-text.ts'
+import { ReportDigest } from '../../admin/report-digest.ts'
+import type { ReportLine } from '../../admin/report-digest.ts'
 import type { AuditEntry } from '../../chat/audit.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -83,13 +84,9 @@ const reportsCommand: CommandModule<object, PeopleArguments & { since: number }>
     const pages = reportPages(where, since)
     if (json) return printJsonPages('reports', pages)
     let isFirst = true
-    for await (const page of pages) {
-      const rows = page.map(({ seq, ts, from, content }) => [
-        String(seq),
-        time(ts),
-        from,
-        shortened(reportText(content)),
-      ])
+    for await (const lines of digested(pages)) {
+      if (lines.length === 0) continue
+      const rows = lines.map(({ seq, ts, from, says }) => [String(seq), time(ts), from, says])
       const text = table(['number', 'time', 'from', 'says'], rows)
       await printOneOfMany(isFirst ? text : text.slice(text.indexOf('\n') + 1))
       isFirst = false
@@ -98,12 +95,10 @@ const reportsCommand: CommandModule<object, PeopleArguments & { since: number }>
   },
 }
 
-/** Characters of a report that are printed for people. Above: it is cut, or a few would push all others off the screen. */
-const maxReportLength = 500
-
-function shortened(text: string): string {
-  const start = Iterator.from(text).take(maxReportLength).toArray().join('')
-  return start === text ? text : `${start}… (--json shows all)`
+async function* digested(pages: ReportPages): AsyncGenerator<ReportLine[]> {
+  const digest = new ReportDigest()
+  for await (const page of pages) yield page.flatMap((report) => digest.add(report))
+  yield digest.endDay()
 }
 
 type ReportPages = AsyncGenerator<MessagesPage['messages']>
