@@ -140,6 +140,7 @@ test('reports reach the operator', async () => {
   const { reports } = await run('admin', 'reports')
   expect(reports.slice(0, 2)).toMatchObject([{ seq: 1, content: { report: group } }, { seq: 2 }])
   expect(reports).toHaveLength(105)
+  expect(await run('topic', 'show', 'sys')).toMatchObject({ seq: 105 }) // the console skips to it
   expect((await cluster.flotilla('admin', 'reports', '--json')).out).toMatch(/^.+\n$/)
   const { out } = await cluster.flotilla('admin', 'reports')
   expect(out).toContain(`  report: ${group}\n`)
