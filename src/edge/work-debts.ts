@@ -44,7 +44,7 @@ export const work = {
   httpRequest: 0.2,
   /** A request of a stranger at the addresses for the API, for administration or for gRPC. */
   strangerRequest: 0.5,
-  /** A frame of HTTP/2 that brings bytes to a call. */
+  /** A frame of HTTP/2 that brings bytes to a call, or one of another protocol that has waited. */
   frame: 2e-3,
   /** A byte of HTTP/2 that no call gets: pings, settings, headers, whatever is skipped. */
   frameByte: 100e-6,

@@ -41,14 +41,24 @@ export function writeFrame({ version, operation, sequence, body }: GoimFrame): B
   return bytes
 }
 
-/** Reads frames from a stream that may be cut anywhere. */
+/** `bytes`: one frame, as a reader gives it. */
+export function readFrame(bytes: Buffer): GoimFrame {
+  return {
+    version: bytes.readUInt16BE(6),
+    operation: bytes.readInt32BE(8),
+    sequence: bytes.readInt32BE(12),
+    body: bytes.subarray(bytes.readUInt16BE(4)),
+  }
+}
+
+/** Finds the frames in a stream that may be cut anywhere. */
 export class GoimFrameReader {
   #rest: Buffer = empty
 
   /** Null: the stream breaks the protocol. Nothing that comes later can be read. */
-  take(bytes: Buffer): GoimFrame[] | null {
+  take(bytes: Buffer): Buffer[] | null {
     const all = this.#rest.length === 0 ? bytes : Buffer.concat([this.#rest, bytes])
-    const frames: GoimFrame[] = []
+    const frames: Buffer[] = []
     let at = 0
     while (all.length - at >= headerBytes) {
       const length = all.readUInt32BE(at)
@@ -56,12 +66,7 @@ export class GoimFrameReader {
       if (header < headerBytes || length < header || length > headerBytes + maxBodyBytes)
         return null
       if (all.length - at < length) break
-      frames.push({
-        version: all.readUInt16BE(at + 6),
-        operation: all.readInt32BE(at + 8),
-        sequence: all.readInt32BE(at + 12),
-        body: all.subarray(at + header, at + length),
-      })
+      frames.push(all.subarray(at, at + length))
       at += length
     }
     // A copy, because the bytes may be part of a larger buffer.

@@ -12,7 +12,7 @@ import { attachmentsIn, isPassing, tryAgainLater } from '../session/translated-c
 import type { Answered, ClientAnswer, TranslatedClient } from '../session/translated-client.ts'
 import { isInt32, readAuth } from './auth.ts'
 import type { AuthBody } from './auth.ts'
-import { empty, GoimFrameReader, goimOperations, writeFrame } from './frames.ts'
+import { empty, GoimFrameReader, goimOperations, readFrame, writeFrame } from './frames.ts'
 import type { GoimFrame } from './frames.ts'
 import { framePush, operationOf, publishOf, pushIn, pushOf } from './messages.ts'
 import { OwnChats } from './own-chats.ts'
@@ -40,9 +40,7 @@ export class GoimClient implements Translator {
   /** Null until the client has logged in and wants operations. */
   #chats: OwnChats | null = null
   #uid = '' as UserId
-  #state: 'new' | 'joining' | 'open' = 'new'
-  /** What came behind the auth frame, before that was answered. */
-  #early: GoimFrame[] = []
+  #isLoggedIn = false
   readonly #room: OwnRoom
 
   constructor(client: TranslatedClient, deps: GoimClientDeps) {
@@ -53,25 +51,24 @@ export class GoimClient implements Translator {
 
   // --- from the client ---
 
-  heard(bytes: Buffer): void {
+  split(bytes: Buffer): readonly Buffer[] {
     const frames = this.#reader.take(bytes)
     const isCut = this.#client.isWebSocket && !this.#reader.isWhole
-    if (frames === null || isCut) return this.#client.refuse('malformed frame')
-    for (const frame of frames) this.#take(frame)
+    if (frames !== null && !isCut) return frames
+    this.#client.refuse('malformed frame')
+    return []
   }
 
-  #take(frame: GoimFrame): void {
-    if (!this.#client.isOpen) return
-    if (this.#state === 'joining') this.#early.push(frame)
-    else if (this.#state === 'open') this.#serve(frame)
+  heard(bytes: Buffer): void {
+    const frame = readFrame(bytes)
+    if (this.#isLoggedIn) this.#serve(frame)
     else if (frame.operation === goimOperations.auth) this.#authenticate(frame)
   }
 
   #authenticate(frame: GoimFrame): void {
     const auth = readAuth(frame.body)
     if (auth === null) return this.#client.refuse('malformed auth')
-    this.#state = 'joining'
-    this.#client.pause()
+    this.#client.pause() // what comes behind this frame waits for its answer
     const answer = this.#client.owe(frame.body.length)
     this.#tokenOf(auth).then(
       (token) => this.#logIn(auth, token, () => this.#begin(frame, auth, answer)),
@@ -106,10 +103,9 @@ export class GoimClient implements Translator {
   #begin({ version, sequence }: GoimFrame, auth: AuthBody, answer: ClientAnswer): void {
     const done = (): void => {
       answer(writeFrame({ version, sequence, operation: goimOperations.authAnswer, body: empty }))
-      this.#state = 'open'
+      this.#isLoggedIn = true
       void this.#chats?.catchUp()
       this.#client.resume()
-      for (const frame of this.#early.splice(0)) this.#take(frame)
     }
     this.#accept(auth.accepts, () => this.#room.enter(auth.room, done))
   }

@@ -79,6 +79,7 @@ export class KimClient implements Translator {
     const { header, body } = packet
     const answer = this.#client.owe(bytes.length)
     if (this.#state === 'new') return this.#logIn(header, body, answer)
+    if (this.#state === 'joining') this.#client.pauseUntil(this.#line)
     this.#line = this.#line
       .then(() => this.#serve(header, body, bytes.length, answer))
       .catch(() => this.#answer(header, answer, failed(statuses.failed, 'the server failed')))

@@ -98,7 +98,9 @@ export interface ProtocolServices {
 }
 
 export interface Translator {
-  /** Bytes of a TCP stream, cut anywhere, or one complete WebSocket message. */
+  /** The complete requests in bytes of a TCP stream, cut anywhere, or in a WebSocket message. Missing: each of these is one. */
+  split?(bytes: Buffer): readonly Buffer[]
+  /** One request. None comes while the client is paused. */
   heard(bytes: Buffer): void
   /** A message of the session that answers no request. */
   said(message: ParsedMessage): void

@@ -11,6 +11,7 @@ import type { ClientConnection, ConnectionListener } from './connection.ts'
 import { SendQueue } from './send-queue.ts'
 import type { Outlet } from './send-queue.ts'
 import type { TurnFlusher } from './turn-flusher.ts'
+import { UnheardInput } from './unheard-input.ts'
 
 /**
  * Requests of one client that are not answered yet, or whose answers wait for an earlier one, and their bytes. Above: the client
@@ -20,6 +21,8 @@ const maxOwed = 1_024
 const maxOwedBytes = 512 * 1024
 /** The same bytes with the answers that wait: small requests may have large ones. Above: closed with 1013. */
 const maxHeldBytes = 4 * 1024 * 1024
+/** What such a request takes of its address's memory besides its bytes. */
+const entryBytes = 1_024
 
 /** What the client's address has of the memory for requests (address-shares.ts). */
 export interface AddressMemory {
@@ -72,6 +75,7 @@ export class TranslatedClient implements ClientConnection {
   readonly #debts: Pick<WorkDebts, 'charge' | 'paid'>
   readonly #memory: AddressMemory
   readonly #translator: Translator
+  readonly #unheard: UnheardInput
   readonly #waiting = new Map<string, Answered>()
   /** Answers in the order of the requests. */
   #owed: Owed[] = []
@@ -90,6 +94,7 @@ export class TranslatedClient implements ClientConnection {
     memory: AddressMemory,
   ) {
     this.#memory = memory
+    this.#unheard = new UnheardInput((bytes) => memory.add(bytes))
     this.#debts = debts
     this.#carrier = carrier
     this.#queue = new SendQueue(carrier.outlet, flusher, () => this.listener?.eased())
@@ -119,7 +124,22 @@ export class TranslatedClient implements ClientConnection {
 
   /** Bytes came: a part of a stream, or a message. */
   heard(bytes: Buffer): void {
-    if (this.#isOpen) this.#translator.heard(bytes)
+    if (!this.#isOpen) return
+    for (const message of this.#translator.split?.(bytes) ?? [bytes]) {
+      if (!this.#isOpen) return
+      if (this.#pauses > 0 || !this.#unheard.isEmpty) this.#unheard.keep(message)
+      else this.#translator.heard(message)
+    }
+  }
+
+  /** The socket is read again only when all has been heard that it had brought. */
+  #hearOn(): void {
+    while (this.#isOpen && this.#pauses === 0) {
+      const message = this.#unheard.take()
+      if (message === null) return this.#carrier.resume()
+      this.#debts.charge(this.listener?.payer ?? '', work.frame) // no read is timed now
+      this.#translator.heard(message)
+    }
   }
 
   /** The socket is gone. `code`: as in ConnectionListener. */
@@ -187,6 +207,7 @@ export class TranslatedClient implements ClientConnection {
     const answer: Owed = { bytes, payload: undefined }
     this.#owed.push(answer)
     this.#hold(bytes)
+    this.#memory.add(entryBytes)
     const isMuch = this.#owed.length >= maxOwed || this.#owedBytes >= maxOwedBytes
     if (!this.#owesMuch && (isMuch || this.#memory.isFull())) {
       this.#owesMuch = true
@@ -208,6 +229,12 @@ export class TranslatedClient implements ClientConnection {
   #hold(bytes: number): void {
     this.#owedBytes += bytes
     this.#memory.add(bytes)
+  }
+
+  /** Nothing more is heard of the client until then. */
+  pauseUntil(done: Promise<void>): void {
+    this.pause()
+    void done.then(() => this.resume())
   }
 
   /** Sends a message. `payload` without the frame of a WebSocket. */
@@ -251,6 +278,7 @@ export class TranslatedClient implements ClientConnection {
       if (first?.payload === undefined) break
       this.#owed.shift()
       this.#hold(-first.bytes)
+      this.#memory.add(-entryBytes)
       if (first.payload !== null) this.send(first.payload)
       first.sent?.()
     }
@@ -282,7 +310,9 @@ export class TranslatedClient implements ClientConnection {
   }
 
   resume(): void {
-    if (this.#pauses > 0 && --this.#pauses === 0) this.#carrier.resume()
+    if (this.#pauses === 0 || --this.#pauses > 0) return
+    if (this.#unheard.isEmpty) this.#carrier.resume()
+    else queueMicrotask(() => this.#hearOn()) // not in the middle of an answer
   }
 
   end(code: number, reason: string, flushing: boolean): void {
@@ -294,9 +324,11 @@ export class TranslatedClient implements ClientConnection {
   #shut(flushing: boolean): void {
     this.#isOpen = false
     // The client's part of the close can only arrive while the socket is read.
-    if (this.#pauses > 0) this.#carrier.resume()
+    if (this.#pauses > 0 || !this.#unheard.isEmpty) this.#carrier.resume()
+    this.#unheard.clear()
     this.#pauses = 0
     this.#waiting.clear()
+    this.#memory.add(-entryBytes * this.#owed.length)
     this.#owed = []
     this.#hold(-this.#owedBytes)
     this.#queue.close(flushing)

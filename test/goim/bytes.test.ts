@@ -118,9 +118,8 @@ test('whatever comes is read or ends the stream, and no more than one frame wait
         const frames = reader.take(Buffer.from(part))
         if (frames === null) return
         waiting += part.length
-        for (const { body } of frames) waiting -= headerBytes + body.length
+        for (const { length } of frames) waiting -= length
         expect(waiting).toBeLessThan(2 * (headerBytes + maxBodyBytes))
-        if (reader.isWhole) waiting = 0 // some headers were longer
       }
     }),
   )

@@ -1,7 +1,13 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { midOf, readAuth, userOfMid } from '../../src/goim/auth.ts'
-import { empty, GoimFrameReader, maxBodyBytes, writeFrame } from '../../src/goim/frames.ts'
+import {
+  empty,
+  GoimFrameReader,
+  maxBodyBytes,
+  readFrame,
+  writeFrame,
+} from '../../src/goim/frames.ts'
 import type { GoimFrame } from '../../src/goim/frames.ts'
 import { publishOf, pushOf } from '../../src/goim/messages.ts'
 import { nameOfRoom, topicOfRoom } from '../../src/goim/rooms.ts'
@@ -24,7 +30,7 @@ describe('golden frames (facts of docs/goim.md)', () => {
   test('fact 1: auth, its answer, a heartbeat and its answer', () => {
     const json = '{"mid":7,"key":"k1","room_id":"live://1","platform":"web","accepts":[1000]}'
     const auth = Buffer.concat([hex('0000005b 0010 0001 00000007 00000001'), Buffer.from(json)])
-    const [read] = new GoimFrameReader().take(auth) ?? []
+    const [read] = new GoimFrameReader().take(auth)!.map(readFrame)
     expect(read).toEqual({ version: 1, operation: 7, sequence: 1, body: Buffer.from(json) })
     expect(readAuth(read!.body)).toMatchObject({ uid: userOfMid(7n), room: 'live://1', key: 'k1' })
     expect(frame(8, 1, empty)).toEqual(hex('00000010 0010 0001 00000008 00000001'))
@@ -101,7 +107,7 @@ test('frames that are split and joined anywhere are the same frames', async () =
         .toSorted((a, b) => a - b)
       let from = 0
       for (const at of places) {
-        heard.push(...(reader.take(Buffer.from(stream.subarray(from, at))) ?? []))
+        heard.push(...reader.take(Buffer.from(stream.subarray(from, at)))!.map(readFrame))
         from = at
       }
       expect(heard).toEqual(sent)

@@ -105,7 +105,7 @@ test('a message counts until it is whole, and who holds too much loses a connect
 test('P10: requests that wait in a translator count as those of all clients do', async () => {
   const answers: ClientAnswer[] = []
   let pauses = 0
-  await using edge = await open({ allRequestsBytes: 4_000 }, undefined, (client, bytes) => {
+  await using edge = await open({ allRequestsBytes: 9_000 }, undefined, (client, bytes) => {
     client.pause = () => void pauses++
     client.resume = () => void pauses--
     answers.push(client.owe(bytes.length))
@@ -117,7 +117,7 @@ test('P10: requests that wait in a translator count as those of all clients do',
     await eventually(() => answers.length === count)
   }
   await send(3)
-  expect([held(), pauses]).toEqual([3_000, 1])
+  expect([held(), pauses]).toEqual([3 * (1_000 + 1_024), 1])
   for (const answer of answers.splice(0)) answer(null)
   expect([held(), pauses]).toEqual([0, 0])
   await send(1)

@@ -1,13 +1,12 @@
 import { expect, test } from 'vitest'
 import { work } from '../../src/edge/work-debts.ts'
-import type { Translator } from '../../src/session/client-protocol.ts'
 import type { TurnFlusher } from '../../src/session/turn-flusher.ts'
 import { TranslatedClient } from '../../src/session/translated-client.ts'
 import type { Carrier, ClientAnswer } from '../../src/session/translated-client.ts'
 
 /** A client whose requests are answered when the test wants. `reads`: whether its socket is read. */
-function client() {
-  const state = { reads: true, sent: 0, ms: 0 }
+function client(heard = (_bytes: Buffer): void => {}) {
+  const state = { reads: true, sent: 0, ms: 0, bytes: 0 }
   const outlet = { writableLength: 0, write: () => true, cork() {}, uncork() {}, once() {} }
   const carrier = {
     outlet,
@@ -28,8 +27,8 @@ function client() {
     charge: (_payer: string, ms: number) => void (state.ms += ms),
     paid: () => undefined,
   }
-  const memory = { add() {}, isFull: () => false }
-  const it = new TranslatedClient(carrier, flusher, () => ({}) as Translator, debts, memory)
+  const memory = { add: (bytes: number) => void (state.bytes += bytes), isFull: () => false }
+  const it = new TranslatedClient(carrier, flusher, () => ({ heard, said() {} }), debts, memory)
   return { it, state, outlet }
 }
 
@@ -52,6 +51,37 @@ test.for([
     expect(state.reads).toBe(true)
   },
 )
+
+test('P10: what comes during a pause counts, and is heard in its order before the socket is read again', async () => {
+  const heard: string[] = []
+  const { it, state } = client((bytes) => {
+    heard.push(String(bytes))
+    it.pause()
+  })
+  for (const text of ['a', 'bb', 'ccc']) it.heard(Buffer.from(text))
+  const after = async (): Promise<unknown[]> => {
+    it.resume()
+    await Promise.resolve()
+    return [heard.join(), state.bytes, state.reads]
+  }
+  expect([heard, state.bytes]).toEqual([['a'], 5])
+  expect(await after()).toEqual(['a,bb', 3, false])
+  expect(await after()).toEqual(['a,bb,ccc', 0, false])
+  expect(await after()).toEqual(['a,bb,ccc', 0, true])
+})
+
+test('P10: empty requests count for their address, until they are answered or the client has gone', () => {
+  const { it, state } = client()
+  const answer = it.owe(0)
+  it.owe(0)
+  it.pause()
+  it.heard(Buffer.from('late'))
+  expect(state.bytes).toBe(2_052)
+  answer(null)
+  expect(state.bytes).toBe(1_028)
+  it.gone(1006)
+  expect(state.bytes).toBe(0)
+})
 
 test('what does not fit into the queue is the end, also if the session sends nothing more', async () => {
   const { it, outlet } = client()

@@ -1,4 +1,4 @@
-import { GoimFrameReader, goimOperations, writeFrame } from '../../src/goim/frames.ts'
+import { GoimFrameReader, goimOperations, readFrame, writeFrame } from '../../src/goim/frames.ts'
 import { goimProtocol } from '../../src/goim/goim-protocol.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
@@ -202,7 +202,7 @@ export class GoimLine {
   constructor(gate: Gate, uid: UserId, room: string) {
     const reader = new GoimFrameReader()
     this.#client = gate.connect(gate.goim, (bytes) => {
-      for (const { operation, sequence, body } of reader.take(bytes)!) {
+      for (const { operation, sequence, body } of reader.take(bytes)!.map(readFrame)) {
         if (operation === goimOperations.authAnswer) this.readyAt = gate.now
         if (operation === goimOperations.message) this.shown.push(body.toString())
         if (operation === goimOperations.send)
