@@ -34,12 +34,16 @@ interface Read {
 export type EntityRequest =
   | RestoreRequest
   | (ShownRequest & Read)
-  /** User: the user's public card. → UserCard | null (no such user) */
-  | ({ readonly kind: 'card' } & Read)
+  /**
+   * User: the user's public card. → UserCard | null (no such user). `short`: of its columns only the name and the link of the
+   * picture. Owners up to 0.4.7 ignore that.
+   */
+  | ({ readonly kind: 'card'; readonly short?: true } & Read)
   /**
    * p2p, grp, slf: the row for the `me` list of `uid`; user: their rights on `me`. → MeRow | null
    * (not a member any more). `maxMissed`: asks for {@link MeRow.missedAfter}. `visitsAs`: the level of a visitor; missing: `auth`.
    * `brief`: a {@link BriefRow} is enough. Owners up to 0.4.1 ignore that.
+   * `bare`: without columns, which may hold pictures. Owners up to 0.4.7 ignore that.
    */
   | ({
       readonly kind: 'row'
@@ -47,6 +51,7 @@ export type EntityRequest =
       readonly maxMissed?: number
       readonly visitsAs?: AuthLevel
       readonly brief?: true
+      readonly bare?: true
     } & Read)
   /** p2p, grp, slf, user: when it last changed, as far as `uid` may see. → RowTimes | null */
   | { readonly kind: 'row-times'; readonly uid: UserId }

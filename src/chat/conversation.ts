@@ -307,7 +307,7 @@ export class Conversation implements Entity {
   }
 
   #row(
-    { uid, visitsAs, maxMissed, brief }: Extract<EntityRequest, { kind: 'row' }>,
+    { uid, visitsAs, maxMissed, brief, bare }: Extract<EntityRequest, { kind: 'row' }>,
     env: Env,
   ): MeRow | BriefRow | null {
     const s = this.#state
@@ -330,8 +330,8 @@ export class Conversation implements Entity {
       ...(kind === 'grp' ? { subcnt: shownCount(s) } : {}),
       ...(kind === 'p2p' ? unseen(s, member) : {}),
       ...(s.lastReaction === 0 ? {} : { mrrid: s.lastReaction }),
-      ...listedColumns(description, member),
-      ...pickColumns(member.own, ownColumns),
+      ...(bare ? {} : listedColumns(description, member)),
+      ...(bare ? {} : pickColumns(member.own, ownColumns)),
       ...(member.reader ? { chan: true } : {}),
       ...(description.channel ? { isChannel: true } : {}),
       ...(visits ? { visits } : {}),

@@ -12,6 +12,7 @@ import { appoint } from './ownership.ts'
 import { draft, respond } from './replies.ts'
 import { forgetScheduled } from './schedule.ts'
 import { joinSpans, wireRanges } from './seq-ranges.ts'
+import { nameAndLinkOf } from './short-card.ts'
 import type { TopicState } from './topic-state.ts'
 import { pres } from './turn.ts'
 import { closeTopic, takeOut } from './unsubscribe.ts'
@@ -21,6 +22,8 @@ export interface TopicPart {
   readonly withoutMembers?: boolean
   /** Members do not see who reads a channel. */
   readonly withoutReaders?: boolean
+  /** Of `public` only the name and the link of the picture. Owners up to 0.4.7 ignore it. */
+  readonly short?: boolean
 }
 
 /** Removes a user's scheduled messages, and their reactions to messages under `below`. → boolean, or `below` for the next step */
@@ -116,7 +119,7 @@ export const nobody: Actor = {
 /** `withoutMembers`: there may be very many of them. */
 export function topicFacts(
   s: TopicState,
-  { withoutMembers = false, withoutReaders = false }: TopicPart = {},
+  { withoutMembers = false, withoutReaders = false, short = false }: TopicPart = {},
 ): TopicFacts | null {
   if (!s.live) return null
   const members = withoutMembers ? [] : [...s.members.all()].filter((it) => !isNobody(s, it))
@@ -132,7 +135,7 @@ export function topicFacts(
     seq: s.head.seq,
     channel,
     tags,
-    public: s.description.public,
+    public: short ? nameAndLinkOf(s.description.public) : s.description.public,
     members: members
       .filter((it) => it.subscribed && !(withoutReaders && it.reader))
       .map(({ uid }) => uid),

@@ -1,8 +1,14 @@
+import { ownJson } from '../limits.ts'
 import type { ShownColumns } from './columns.ts'
+import type { Json } from './command.ts'
 import { isObject } from './json-merge.ts'
 
 /** Code points of the name. To count what people see as characters would cost too much in a list of thousands. */
 const maxNameLength = 128
+/** In {@link nameAndLinkOf}, UTF-16 units: the name of any open group fits. Above: it is cut. */
+const maxNameUnits = 256
+/** The same for the address of the picture. Above: it is left out. */
+const maxLinkUnits = 2_048
 
 /** The same row with only the name in `public`. That is for lists in which strangers could leave no room for others. */
 export function withNameOnly<Row extends ShownColumns>(row: Row): Row {
@@ -13,4 +19,15 @@ export function withNameOnly<Row extends ShownColumns>(row: Row): Row {
     .slice(0, maxNameLength)
     .join('')
   return { ...row, public: { fn } }
+}
+
+/** As much of a `public` as other protocols show of many at once. What is missing is empty. */
+export function nameAndLinkOf(shown: Json | undefined): { fn: string; photo: { ref: string } } {
+  const { fn, photo } = isObject(shown) ? shown : {}
+  const ref = isObject(photo) ? photo['ref'] : undefined
+  const name = typeof fn === 'string' ? fn.slice(0, maxNameUnits) : ''
+  return {
+    fn: ownJson(name.replace(/\p{Surrogate}$/u, '')),
+    photo: { ref: typeof ref === 'string' && ref.length <= maxLinkUnits ? ref : '' },
+  }
 }

@@ -20,6 +20,7 @@ import type { Fact, NewAccount } from './fact.ts'
 import { foundUser } from './found-row.ts'
 import type { Outcome, OutboxItem, Write } from './outcome.ts'
 import { acs, draft, ok, refuse, replies, respond, unreadableRights } from './replies.ts'
+import { nameAndLinkOf } from './short-card.ts'
 import { listFiles, tellShown } from './shown-files.ts'
 import { pres } from './turn.ts'
 import { answerCode, deleteCredential, unproved } from './user-credentials.ts'
@@ -97,7 +98,7 @@ export class User implements Entity {
     const { account, list } = this.#record
     switch (ask.kind) {
       case 'card':
-        return respond(this.#card())
+        return respond(this.#card(ask.short))
       case 'row-times':
         return respond(account && { updated: account.updated, touched: 0, online: false })
       case 'list':
@@ -269,7 +270,7 @@ export class User implements Entity {
     return { ...result, events: [{ kind: 'account', what: 'created' }] }
   }
 
-  #card(): UserCard | null {
+  #card(isShort = false): UserCard | null {
     const { account, seen } = this.#record
     if (account === null) return null
     const missing = unproved(this.#record)
@@ -279,7 +280,7 @@ export class User implements Entity {
       created: account.created,
       updated: account.updated,
       defacs: account.defaults,
-      ...pickColumns(account, shownColumns),
+      ...(isShort ? { public: nameAndLinkOf(account.public) } : pickColumns(account, shownColumns)),
       ...(seen === null || (account.want & P) === 0 ? {} : { seen }),
       serial: account.serial,
       level: account.level,

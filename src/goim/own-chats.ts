@@ -90,6 +90,7 @@ export class OwnChats {
       kind: 'row',
       uid,
       maxMissed,
+      bare: true,
     })
     if (answer === undefined) return this.#later(chat, heard)
     const row = answer as MeRow | null

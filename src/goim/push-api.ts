@@ -23,7 +23,7 @@ import { groupType, roomOf, topicOfRoom } from './rooms.ts'
 const maxTargets = 1_000
 /** Users whose messages are stored at the same time. */
 const usersAtOnce = 32
-const asShown = { kind: 'topic', withoutMembers: true } as const
+const asShown = { kind: 'topic', withoutMembers: true, short: true } as const
 
 /**
  * The HTTP API of goim's `logic`, by its names and parameters, on the address of the server's API

@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache'
-import type { AccountFacts } from '../chat/admin-views.ts'
+import type { UserCard } from '../chat/command.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { ProtocolServices } from '../session/client-protocol.ts'
@@ -17,6 +17,8 @@ const peopleAtOnce = 16
 export class KimAccounts {
   readonly #services: ProtocolServices
   readonly #names = new LRUCache<UserId, string>({ max: maxNames, ttl: nameMs })
+  /** All members of a group need the name of a sender at the same moment. */
+  readonly #underWay = new Map<UserId, Promise<string>>()
 
   constructor(services: ProtocolServices) {
     this.#services = services
@@ -25,10 +27,17 @@ export class KimAccounts {
   async nameOf(uid: UserId): Promise<string> {
     const known = this.#names.get(uid)
     if (known !== undefined) return known
-    const facts = await this.#services.topics.ask(uid, { kind: 'account' })
-    const { login = '' } = (facts ?? {}) as Partial<AccountFacts>
+    const asked = this.#underWay.get(uid) ?? this.#ask(uid)
+    this.#underWay.set(uid, asked)
+    return asked
+  }
+
+  async #ask(uid: UserId): Promise<string> {
+    const card = await this.#services.topics.ask(uid, { kind: 'card', short: true })
+    this.#underWay.delete(uid)
+    const { login = '' } = (card ?? {}) as Partial<UserCard>
     const name = login === '' ? uid : login
-    if (facts !== undefined) this.#names.set(uid, name)
+    if (card !== undefined) this.#names.set(uid, name)
     return name
   }
 

@@ -2,10 +2,11 @@ import { effective } from '../chat/access-mode.ts'
 import type { TopicFacts } from '../chat/admin-views.ts'
 import type { MeRow } from '../chat/ask.ts'
 import type { UserCard } from '../chat/command.ts'
+import { nameAndLinkOf } from '../chat/short-card.ts'
+import { weightOf } from '../edge/list-rows.ts'
 import { parseTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { ownJson } from '../limits.ts'
 import { askAgain, isPassing } from '../session/translated-client.ts'
 import type { TranslatedClient } from '../session/translated-client.ts'
 import { askEach } from './accounts.ts'
@@ -15,11 +16,6 @@ import type { KimHistory } from './history.ts'
 import { failed, kimResultOf } from './results.ts'
 import type { KimClientDeps, KimResult } from './results.ts'
 import { flags, statuses, writePacket } from './packets.ts'
-
-/** Characters of a member's name in the details of a group, which hold all members at once. Above: it is cut. */
-const maxAliasLength = 256
-/** The same for the address of their picture. Above: it is left out. */
-const maxAvatarLength = 2_048
 
 /** KIM's commands for groups, as requests about topics. Who may do what is decided there. */
 export class Groups {
@@ -63,7 +59,7 @@ export class Groups {
     const topic = groupId.startsWith('grp') ? parseTopicName(groupId) : null
     if (topic === null) return null
     await this.#client.paysForQuestions(1)
-    const answer = await this.#deps.topics.ask(topic, { kind: 'row', uid: this.#uid })
+    const answer = await this.#deps.topics.ask(topic, { kind: 'row', uid: this.#uid, bare: true })
     if (answer === undefined || answer === null) return answer
     const { acs, chan, visits } = answer as MeRow
     const isIn = effective(acs.want, acs.given) !== 0 && chan !== true && visits !== true
@@ -124,6 +120,7 @@ export class Groups {
     if (facts === null)
       return failed(statuses.noDestination, 'there is no such group, or you are no member')
     const { owner, created, members, public: shown } = facts as TopicFacts
+    await this.#client.paysForAnswer(weightOf(shown ?? null))
     const detail = {
       id: groupId,
       ...shownOf(shown),
@@ -144,17 +141,12 @@ export class Groups {
   ): Promise<{ account: string; alias: string; avatar: string; joinTime: bigint }> {
     const { topics, accounts } = this.#deps
     const [card, row, account] = await Promise.all([
-      topics.ask(uid, { kind: 'card' }) as Promise<UserCard | null | undefined>,
-      topics.ask(topic, { kind: 'row', uid }) as Promise<MeRow | null | undefined>,
+      topics.ask(uid, { kind: 'card', short: true }) as Promise<UserCard | null | undefined>,
+      topics.ask(topic, { kind: 'row', uid, bare: true }) as Promise<MeRow | null | undefined>,
       accounts.nameOf(uid),
     ])
-    const { name, avatar } = shownOf(card?.public)
-    return {
-      account,
-      alias: ownJson(name.slice(0, maxAliasLength).replace(/\p{Surrogate}$/u, '')),
-      avatar: avatar.length > maxAvatarLength ? '' : avatar,
-      joinTime: secondsOf(row?.joined ?? 0),
-    }
+    const { fn, photo } = nameAndLinkOf(card?.public) // an older owner sends all of it
+    return { account, alias: fn, avatar: photo.ref, joinTime: secondsOf(row?.joined ?? 0) }
   }
 
   /** Joins or leaves, or lets somebody else in or out. To be there, or away, already is no error. */
@@ -188,7 +180,8 @@ export class Groups {
   async welcome(topic: string): Promise<void> {
     const name = await this.own(topic)
     if (!name || (await this.#history.attach(topic)) >= 300) return
-    const facts = (await this.#deps.topics.ask(name, asMembersSee)) as TopicFacts | null | undefined
+    const ask = { ...asMembersSee, short: true }
+    const facts = (await this.#deps.topics.ask(name, ask)) as TopicFacts | null | undefined
     if (!facts) return
     const names = await this.#deps.accounts.namesOf(facts.members, this.#client)
     const body = encodeBody(bodies.groupMade, { groupId: topic, members: [...names.values()] })
@@ -201,7 +194,7 @@ export class Groups {
 const asMembersSee = { kind: 'topic', withoutReaders: true } as const
 const unreadable = failed(statuses.malformed, 'the body cannot be read')
 
-/** What a user or group shows of itself, as Tinode's clients write it. */
+/** What a group shows of itself, as Tinode's clients write it. */
 function shownOf(shown: unknown): { name: string; avatar: string; introduction: string } {
   const { fn, note, photo } = (shown ?? {}) as {
     fn?: unknown

@@ -192,7 +192,7 @@ export class KimHistory {
     const resolved = resolveTopic(topic, this.#uid)
     if (!('name' in resolved)) return latest
     await this.#client.paysForQuestions(1)
-    const ask = { kind: 'row', uid: this.#uid, maxMissed: maxOfChat } as const
+    const ask = { kind: 'row', uid: this.#uid, maxMissed: maxOfChat, bare: true } as const
     const row = (await this.#services.topics.ask(resolved.name, ask)) as MeRow | null | undefined
     if (row === undefined) return undefined
     if (row === null || row.visits === true) return latest
@@ -244,7 +244,7 @@ export class KimHistory {
     const topics = (list as TopicName[]).filter((topic) => ['p2p', 'grp'].includes(kindOf(topic)))
     const since = id > 0n ? timeIn(id) : this.#services.clock.now() - firstMs
     if (isIndex) this.#beginnings.listed(topics, since, id)
-    const ask = { kind: 'row', uid, maxMissed: maxOfChat } as const
+    const ask = { kind: 'row', uid, maxMissed: maxOfChat, bare: true } as const
     const found = new FoundMessages()
     for (let at = 0; at < topics.length; at += rowsAtOnce) {
       const some = topics.slice(at, at + rowsAtOnce)

@@ -194,6 +194,11 @@ export class TranslatedClient implements ClientConnection {
     return this.#charge(requestWork(bytes))
   }
 
+  /** The same after a question whose answer had so many bytes. */
+  paysForAnswer(bytes: number): Promise<void> {
+    return this.#charge(bytes * work.byteOut)
+  }
+
   async #charge(ms: number): Promise<void> {
     const payer = this.listener?.payer ?? ''
     // First, so that the user's other connections wait for it.
