@@ -246,7 +246,7 @@ export interface SetCommand extends Keyed, Ordered {
   readonly sub?: SetSub
   /** With `sub`: a program of the operator adds the user, and is no stranger to them. No client can set it. */
   readonly byProgram?: true
-  /** With `sub`: nothing is done if the user is or was in the group. No client can set it. Owners up to 0.3.29 ignore it. */
+  /** With `sub`: nothing is done if the user is or was in the group. No client can set it, only a translator. Owners up to 0.3.29 ignore it. */
   readonly onlyNew?: true
   readonly tags?: readonly string[]
   readonly cred?: Credential

@@ -7,12 +7,12 @@ import { weightOf } from '../edge/list-rows.ts'
 import { parseTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { askAgain, isPassing } from '../session/translated-client.ts'
 import type { TranslatedClient } from '../session/translated-client.ts'
 import { askEach } from './accounts.ts'
 import { bodies, decodeBody, encodeBody } from './bodies.ts'
 import type { BodyOf } from './bodies.ts'
 import type { KimHistory } from './history.ts'
+import { Invitations } from './invitations.ts'
 import { failed, kimResultOf } from './results.ts'
 import type { KimClientDeps, KimResult } from './results.ts'
 import { flags, statuses, writePacket } from './packets.ts'
@@ -23,12 +23,16 @@ export class Groups {
   readonly #deps: KimClientDeps
   readonly #history: KimHistory
   readonly #uid: UserId
+  readonly #invitations: Invitations
+  /** Groups of which the client is yet to be told. Others can make news of one as often as they like. */
+  readonly #toWelcome = new Set<string>()
 
   constructor(client: TranslatedClient, deps: KimClientDeps, history: KimHistory, uid: UserId) {
     this.#client = client
     this.#deps = deps
     this.#history = history
     this.#uid = uid
+    this.#invitations = new Invitations(client, deps.timers)
   }
 
   /** Null: it is no command for groups. */
@@ -76,6 +80,7 @@ export class Groups {
     if (users.includes(undefined)) return kimResultOf(503, false)
     if (users.includes(null))
       return failed(statuses.noDestination, 'one of the members does not exist')
+    if (!this.#invitations.hasRoomFor(users.length)) return kimResultOf(429, false)
     const shown = {
       fn: name,
       ...(introduction === '' ? {} : { note: introduction }),
@@ -86,7 +91,7 @@ export class Groups {
     if (code >= 300 || topic === undefined) return kimResultOf(code, true)
     this.#history.made(topic)
     for (const user of new Set(users)) {
-      if (user !== this.#uid) await this.#invite(topic, user as UserId)
+      if (user !== this.#uid) await this.#invitations.invite(topic, user as UserId)
     }
     return { status: statuses.ok, body: encodeBody(bodies.group, { groupId: topic }) }
   }
@@ -103,13 +108,6 @@ export class Groups {
       return [user]
     })
     return users.flat()
-  }
-
-  /** An invitation that nobody could carry out is sent again while the client is there: it has the group by now. */
-  async #invite(topic: string, user: UserId): Promise<void> {
-    const { code } = await this.#client.ask('set', { topic, sub: { user } })
-    if (!isPassing(code)) return
-    askAgain(this.#client, this.#deps.timers, () => void this.#invite(topic, user))
   }
 
   async #detail(groupId: string): Promise<KimResult | null> {
@@ -176,13 +174,23 @@ export class Groups {
     return code === 304 ? { status: statuses.ok } : kimResultOf(code, true)
   }
 
-  /** Somebody has let the user into a group, perhaps one that they made just now. Tells the client, and attaches. */
-  async welcome(topic: string): Promise<void> {
+  /**
+   * Somebody has let the user into a group, perhaps one that they made just now. Behind the `pushes` so far this tells the
+   * client, and attaches. Later pushes wait for the result: the client hears of a group before it hears what is said there.
+   */
+  welcome(topic: string, pushes: Promise<void>): Promise<void> {
+    if (this.#history.isAttached(topic) || this.#toWelcome.has(topic)) return pushes
+    this.#toWelcome.add(topic)
+    return pushes.then(() => (this.#toWelcome.delete(topic) ? this.#tell(topic) : undefined))
+  }
+
+  async #tell(topic: string): Promise<void> {
     const name = await this.own(topic)
     if (!name || (await this.#history.attach(topic)) >= 300) return
     const ask = { ...asMembersSee, short: true }
     const facts = (await this.#deps.topics.ask(name, ask)) as TopicFacts | null | undefined
     if (!facts) return
+    this.#toWelcome.delete(topic) // this covers the news that have come meanwhile
     const names = await this.#deps.accounts.namesOf(facts.members, this.#client)
     const body = encodeBody(bodies.groupMade, { groupId: topic, members: [...names.values()] })
     this.#client.send(

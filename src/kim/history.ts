@@ -7,6 +7,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { CtrlObject, DataObject, ProtocolServices } from '../session/client-protocol.ts'
 import { askAgain, isPassing, liveCursor } from '../session/translated-client.ts'
 import type { TranslatedClient } from '../session/translated-client.ts'
+import { AwaitedStreams } from './awaited-streams.ts'
 import { Beginnings } from './beginnings.ts'
 import { cutTo, kimContentOf, convertedTo, withoutContent } from './contents.ts'
 import type { KimContent } from './contents.ts'
@@ -45,6 +46,7 @@ export class KimHistory {
   readonly #unmarked: bigint[] = []
   /** Nothing is kept of other topics: a client may name any number of them. */
   readonly #streams = new Map<string, Stream>()
+  readonly #awaited: AwaitedStreams
   readonly #beginnings: Beginnings
   #reading: {
     readonly topic: string
@@ -58,6 +60,7 @@ export class KimHistory {
   constructor(client: TranslatedClient, services: ProtocolServices, uid: UserId, loggedInAt = 0) {
     this.#uid = uid
     this.#beginnings = new Beginnings(loggedInAt)
+    this.#awaited = new AwaitedStreams(client, services.timers)
     this.#client = client
     this.#services = services
   }
@@ -204,6 +207,7 @@ export class KimHistory {
 
   /** There was a message in a topic while the session was not attached to it. The stream begins with that, or earlier. */
   async missed(topic: string, seq: number): Promise<void> {
+    if (this.#awaited.covers(topic, seq)) return
     const stream = this.#streams.get(topic)
     if (stream === undefined) {
       if (isPassing(await this.attach(topic, seq - 1))) this.#again(topic, seq)
@@ -221,9 +225,9 @@ export class KimHistory {
     this.#again(topic, seq)
   }
 
-  /** The owner does not answer now. If the next message began the stream, this one would never come. */
+  /** The owner does not answer now. */
   #again(topic: string, seq: number): void {
-    askAgain(this.#client, this.#services.timers, () => void this.missed(topic, seq))
+    this.#awaited.add(topic, seq, (first) => void this.missed(topic, first))
   }
 
   #enter(topic: string, cursor: number, attachOnly: boolean): Promise<CtrlObject> {

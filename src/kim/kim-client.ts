@@ -338,8 +338,9 @@ export class KimClient implements Translator {
     if (data !== undefined) this.#take(message, data)
     else if (pres?.topic === 'me' && pres.what === 'msg' && pres.src !== undefined) {
       void this.#history?.missed(pres.src, pres.seq ?? 1)
-    } else if (pres?.topic === 'me' && pres.what === 'acs') {
-      this.#welcome(pres.src ?? '')
+    } else if (pres?.topic === 'me' && pres.what === 'acs' && pres.src?.startsWith('grp')) {
+      if (pres.tgt !== undefined) return // the rights of somebody else
+      this.#pushes = (this.#groups as Groups).welcome(pres.src, this.#pushes)
     } else if (ctrl?.code === 205 && ctrl.topic !== undefined) {
       this.#history?.left(ctrl.topic)
     }
@@ -352,12 +353,6 @@ export class KimClient implements Translator {
     // The socket of a client that takes nothing stays for a while, and with it this object.
     this.#early = []
     this.#held &&= []
-  }
-
-  /** The client hears of a new group before it hears what is said there. */
-  #welcome(topic: string): void {
-    if (!topic.startsWith('grp') || this.#history?.isAttached(topic) === true) return
-    this.#pushes = this.#pushes.then(() => this.#groups?.welcome(topic))
   }
 
   #take(message: ParsedMessage, data: DataObject): void {

@@ -129,6 +129,7 @@ export interface SessionMessage {
     readonly topic: string
     readonly what: string
     readonly src?: string
+    readonly tgt?: string
     readonly seq?: number
     readonly ua?: string
   }

@@ -163,6 +163,8 @@ export interface ExtraBody {
   cursor?: Maybe<number>
   /** With `{sub}`: attach a member, and change nobody's membership or rights. */
   attachOnly?: Maybe<boolean>
+  /** With `{set sub}` of a translator: do nothing if the user is or was in the group. */
+  onlyNew?: Maybe<boolean>
   /** With `{get data}`: only messages that contain these words. */
   search?: Maybe<string>
   /** With `{get data}`: only messages of this user. */
@@ -182,6 +184,7 @@ export const isExtra: Check = shape({
   heartbeat: count,
   cursor: count,
   attachOnly: flag,
+  onlyNew: flag,
   search: text,
   from: text,
   time: text,

@@ -177,8 +177,12 @@ export class TranslatedClient implements ClientConnection {
   }
 
   /** The same for whoever waits for the answer. It never comes if the client goes. */
-  ask(verb: string, body: { readonly [field: string]: unknown }): Promise<CtrlObject> {
-    return new Promise((resolve) => this.request(verb, body, resolve))
+  ask(
+    verb: string,
+    body: { readonly [field: string]: unknown },
+    extra?: object,
+  ): Promise<CtrlObject> {
+    return new Promise((resolve) => this.request(verb, body, resolve, extra))
   }
 
   /**

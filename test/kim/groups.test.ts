@@ -58,3 +58,28 @@ test('thousands of members that do not exist are not all looked for', async () =
   const made = await groups.carryOut('chat.group.create', encodeBody(bodies.newGroup, { members }))
   expect([made?.status, asked]).toEqual([100, 16])
 })
+
+test('P10: invitations that are refused for now wait in one line, which has an end', async () => {
+  const time = new VirtualTime()
+  let [groups, invited] = [0, 0]
+  const client = {
+    paysForQuestions: async () => {},
+    isOpen: true,
+    async ask(verb: string) {
+      if (verb === 'sub') return { code: 200, topic: `grp${++groups}` }
+      invited++
+      return { code: 429 }
+    },
+  } as unknown as TranslatedClient
+  const deps = { timers: time, accounts: { userOf: async (name: string) => name } }
+  const history = { made() {} } as unknown as KimHistory
+  const it = new Groups(client, deps as unknown as KimClientDeps, history, userIdFromHalves(1, 1))
+  const members = Array.from({ length: 5_000 }, (_, n) => String(n))
+  const create = async () =>
+    (await it.carryOut('chat.group.create', encodeBody(bodies.newGroup, { members })))?.status
+  const answers = [await create(), await create()]
+  invited = 0
+  time.advance(1_000)
+  await new Promise((go) => setImmediate(go))
+  expect({ answers, groups, invited }).toEqual({ answers: [0, 300], groups: 1, invited: 1 })
+})

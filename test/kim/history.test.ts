@@ -65,10 +65,10 @@ test('news of a topic that the session does not read begins its stream', async (
   expect(cursors).toEqual([6])
 })
 
-test('a message whose topic does not answer is asked for again, also after a later one', async () => {
+test('a message whose topic does not answer is asked for again, once for all, and later ones do not overtake it', async () => {
   const time = new VirtualTime()
   const cursors: number[] = []
-  const codes = [503, 200, 504, 200]
+  const codes = [503, 504, 200]
   const client = {
     paysForQuestions: async () => {},
     isOpen: true,
@@ -80,12 +80,12 @@ test('a message whose topic does not answer is asked for again, also after a lat
   const services = { ...noRows, timers: time } as unknown as ProtocolServices
   const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId)
   await history.missed('grpAbcDefGhiJk', 7)
-  await history.missed('grpAbcDefGhiJk', 8) // begins the stream behind 7
+  for (let seq = 8; seq < 100; seq++) await history.missed('grpAbcDefGhiJk', seq)
   for (let second = 0; second < 3; second++) {
     time.advance(1_000)
     await new Promise((resolve) => setImmediate(resolve))
   }
-  expect(cursors).toEqual([6, 7, 6, 6])
+  expect(cursors).toEqual([6, 6, 6])
 })
 
 test('an index asks for what is there, and not for a million messages that were deleted', async () => {

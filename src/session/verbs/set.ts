@@ -33,6 +33,7 @@ export const set: VerbHandler = {
       kind: 'set',
       ...(body.desc ? { desc: descOf(body.desc), ...files } : {}),
       ...optional('sub', sub),
+      ...(sub && session.isTranslated && extra?.onlyNew === true ? { onlyNew: true } : {}),
       ...(body.tags ? { tags: givenTags(body.tags) } : {}),
       ...(body.cred && kindOf(address.topic) !== 'me' ? { cred: credentialOf(body.cred) } : {}),
       ...optional('aux', body.aux),
