@@ -62,6 +62,8 @@ export interface Caller {
   readonly socket: Socket
   /** Says that it is a user. Until then the call is bounded as that of a stranger. */
   proven(): void
+  /** Ends the call at once, and drops what waits for it. Its connection goes with it, unless that is a proxy's. */
+  cut(): void
 }
 
 /** The calls `LargeFileReceive` and `LargeFileServe`: files as HTTP takes and serves them. */
@@ -125,12 +127,12 @@ export class FileCalls {
     call: ServerWritableStream<DownloadRequest, FileAnswer>,
     caller: Caller,
   ): Promise<void> {
-    const { address, socket } = caller
+    const { address } = caller
     this.#count++
     this.#downloads.take(address)
     try {
       for await (const answer of this.#answers(call.request, caller)) {
-        await this.#written(call, answer, socket)
+        await this.#written(call, answer, caller)
         if (call.cancelled) return
       }
       call.end()
@@ -188,7 +190,7 @@ export class FileCalls {
   async #written(
     call: ServerWritableStream<DownloadRequest, FileAnswer>,
     answer: FileAnswer,
-    socket: Socket,
+    { socket, cut }: Caller,
   ): Promise<void> {
     const left = new Promise<void>((resolve) => {
       call.once('cancelled', resolve)
@@ -197,8 +199,7 @@ export class FileCalls {
         resolve()
       })
     })
-    // The library cannot cut a single call.
-    await this.#whileBytesFlow(left, () => socket.bytesWritten, socket)
+    await this.#whileBytesFlow(left, () => socket.bytesWritten, { destroy: cut })
   }
 
   async #whileBytesFlow<T>(

@@ -1,3 +1,4 @@
+import type { Http2Stream } from 'node:http2'
 import { createServer } from 'node:net'
 import type { Server, Socket } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
@@ -47,7 +48,7 @@ const idleConnectionMs = 60_000
 const maxStreams = 1_024
 /** Of headers, unsent data and pings of one connection, MB. Above: no new calls. */
 const maxConnectionMb = 64
-/** Time for a client to read the end of its call, ms. Above: the connection is cut. */
+/** Time for a client to read the end of its call, ms. Above: it is cut. */
 const farewellMs = 30_000
 const handshakeMs = 5_000
 /** Clients send files in pieces of 1 MiB, with a little around them. */
@@ -64,8 +65,8 @@ export class GrpcServer implements ConnectionServer {
   readonly #streams = new Set<GrpcStream>()
   /** Open connections, by their ends. */
   readonly #connections = new Map<string, FrameMeter>()
-  /** The connection of a call, by its headers. Handlers are told only one of its ends. */
-  readonly #connectionOf = new WeakMap<Metadata, FrameMeter | undefined>()
+  /** The connection and the stream of a call, by its headers. Handlers are told only one end of the connection. */
+  readonly #placeOf = new WeakMap<Metadata, { meter: FrameMeter; stream: Http2Stream }>()
   #stopLooks: Cancel = () => {}
   #rpc: RpcServer | null = null
   #injector: ConnectionInjector | null = null
@@ -187,7 +188,7 @@ export class GrpcServer implements ConnectionServer {
     // A file pays only for the parts that it takes.
     if (isFile) stream.once('close', () => meter?.add(queuedMessages(call) * work.request))
     const addressOf = (metadata: Metadata): string => {
-      this.#connectionOf.set(metadata, meter)
+      if (meter !== undefined) this.#placeOf.set(metadata, { meter, stream })
       return this.#callerOf({ metadata })?.address ?? ''
     }
     return isFile ? this.#gate.ofFile(call, addressOf) : this.#gate.ofSession(call, addressOf)
@@ -235,8 +236,9 @@ export class GrpcServer implements ConnectionServer {
   /** Null: the client has gone. */
   #callerOf(call: { readonly metadata: Metadata }): Caller | null {
     this.#sendNextElsewhere()
-    const meter = this.#connectionOf.get(call.metadata)
-    if (meter === undefined || meter.socket.destroyed) return null
+    const place = this.#placeOf.get(call.metadata)
+    if (place === undefined || place.meter.socket.destroyed) return null
+    const { meter, stream } = place
     const { socket } = meter
     const headers = call.metadata.getMap() as Readonly<Record<string, string>>
     const address = this.#deps.addressOf({ socket, headers })
@@ -244,20 +246,21 @@ export class GrpcServer implements ConnectionServer {
       meter.admitted()
       this.#gate.proven(call.metadata)
     }
-    return { socket, address, proven }
+    // A client that does not read its socket would not take a reset either. A proxy does, and has other clients.
+    const cut = (): void => void (this.#deps.isShared(socket) ? stream : socket).destroy()
+    return { socket, address, proven, cut }
   }
 
   #called(call: ServerDuplexStream<Buffer, Buffer>, messages: NodeMessages): void {
     const deps = this.#deps
     const caller = this.#callerOf(call)
     if (caller === null) return void call.destroy()
-    const { socket, address } = caller
+    const { socket, address, cut } = caller
     const refused = deps.admits(address)
     if (refused !== null) {
       return finishCall(call, grpcStatus.unavailable, refused === 429 ? tooMany : noPlace)
     }
     let cancel: Cancel = () => {}
-    const cut = (): void => void socket.destroy() // the library cannot cut a single call
     const ended = (): void => {
       this.#sendNextElsewhere()
       cancel = deps.timers.after(farewellMs, cut) // the client may never read the end
@@ -267,7 +270,7 @@ export class GrpcServer implements ConnectionServer {
       return finishCall(call, grpcStatus.unavailable, noPlace)
     }
     this.#streams.add(stream)
-    const meter = this.#connectionOf.get(call.metadata)
+    const meter = this.#placeOf.get(call.metadata)?.meter
     meter?.admitted()
     call.on('cancelled', () => {
       cancel()
@@ -276,7 +279,11 @@ export class GrpcServer implements ConnectionServer {
       stream.gone()
     })
     call.on('data', ({ length }: Buffer) => this.#gate.taken(call.metadata, length))
-    stream.open((ms) => meter?.add(ms))
+    const isShared = deps.isShared(socket)
+    stream.open((ms) => {
+      meter?.add(ms)
+      if (isShared) stream.pays(ms, deps.metering.debts) // the connection of a proxy never waits
+    })
   }
 }
 

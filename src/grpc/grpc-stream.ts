@@ -1,6 +1,7 @@
 import type { ServerDuplexStream } from '@grpc/grpc-js'
 import type { Encoding } from '../edge/server-message.ts'
 import { requestWork } from '../edge/work-debts.ts'
+import type { WorkDebts } from '../edge/work-debts.ts'
 import type { SessionConnection } from '../session/client-protocol.ts'
 import type { ConnectionListener } from '../session/connection.ts'
 import { cures } from '../session/cures.ts'
@@ -36,6 +37,9 @@ export class GrpcStream implements SessionConnection {
   readonly #queue: SendQueue
   readonly #onEnd: () => void
   #isOpen = true
+  /** Who wants the call not to be read: the session, and a debt. */
+  #isPaused = false
+  #awaitsPayment = false
 
   /** `onEnd`: called when the session ends the call, before the client knows. `cut`: ends the call at once, and drops what waits. */
   constructor(
@@ -63,6 +67,18 @@ export class GrpcStream implements SessionConnection {
       if (ms > 0) wasted(ms)
     })
     this.#call.on('end', () => this.listener?.heardLast())
+  }
+
+  /** Charges the session's payer, and reads the call only when that is paid. */
+  pays(ms: number, debts: Pick<WorkDebts, 'charge' | 'whenPaid'>): void {
+    const payer = this.listener?.payer ?? ''
+    debts.charge(payer, ms, false)
+    this.#awaitsPayment = true
+    this.#call.pause()
+    debts.whenPaid(payer, () => {
+      this.#awaitsPayment = false
+      if (!this.#isPaused) this.#call.resume()
+    })
   }
 
   /** The call has ended, whoever ended it. */
@@ -133,11 +149,13 @@ export class GrpcStream implements SessionConnection {
   beat(): void {}
 
   pause(): void {
+    this.#isPaused = true
     this.#call.pause()
   }
 
   resume(): void {
-    this.#call.resume()
+    this.#isPaused = false
+    if (!this.#awaitsPayment) this.#call.resume()
   }
 
   end(code: number, reason: string, flushing: boolean): void {
