@@ -63,7 +63,7 @@ export interface Caller {
   /** Says that it is a user. Until then the call is bounded as that of a stranger. */
   proven(): void
   /** Ends the call at once, and drops what waits for it. Its connection goes with it, unless that is a proxy's. */
-  cut(): void
+  readonly cut: () => void
 }
 
 /** The calls `LargeFileReceive` and `LargeFileServe`: files as HTTP takes and serves them. */
