@@ -11,8 +11,8 @@ import type { TranslatedClient } from '../session/translated-client.ts'
 import { askEach } from './accounts.ts'
 import { bodies, decodeBody, encodeBody } from './bodies.ts'
 import type { BodyOf } from './bodies.ts'
+import { FirstMembers } from './first-members.ts'
 import type { KimHistory } from './history.ts'
-import { Invitations } from './invitations.ts'
 import { failed, kimResultOf } from './results.ts'
 import type { KimClientDeps, KimResult } from './results.ts'
 import { flags, statuses, writePacket } from './packets.ts'
@@ -23,7 +23,7 @@ export class Groups {
   readonly #deps: KimClientDeps
   readonly #history: KimHistory
   readonly #uid: UserId
-  readonly #invitations: Invitations
+  readonly #firstMembers: FirstMembers
   /** Groups of which the client is yet to be told. Others can make news of one as often as they like. */
   readonly #toWelcome = new Set<string>()
 
@@ -32,7 +32,7 @@ export class Groups {
     this.#deps = deps
     this.#history = history
     this.#uid = uid
-    this.#invitations = new Invitations(client, deps.timers)
+    this.#firstMembers = new FirstMembers(client, deps.timers)
   }
 
   /** Null: it is no command for groups. */
@@ -80,7 +80,7 @@ export class Groups {
     if (users.includes(undefined)) return kimResultOf(503, false)
     if (users.includes(null))
       return failed(statuses.noDestination, 'one of the members does not exist')
-    if (!this.#invitations.hasRoomFor(users.length)) return kimResultOf(429, false)
+    if (!this.#firstMembers.hasRoomFor(users.length)) return kimResultOf(429, false)
     const shown = {
       fn: name,
       ...(introduction === '' ? {} : { note: introduction }),
@@ -91,7 +91,7 @@ export class Groups {
     if (code >= 300 || topic === undefined) return kimResultOf(code, true)
     this.#history.made(topic)
     for (const user of new Set(users)) {
-      if (user !== this.#uid) await this.#invitations.invite(topic, user as UserId)
+      if (user !== this.#uid) await this.#firstMembers.invite(topic, user as UserId)
     }
     return { status: statuses.ok, body: encodeBody(bodies.group, { groupId: topic }) }
   }

@@ -15,7 +15,7 @@ interface Invitation {
  * Adds the members of new groups. An invitation that nobody could carry out is sent again while the client is there: it has the
  * group by now. A used-up rate may refuse thousands for hours, so they take turns, and each failure is followed by a pause.
  */
-export class Invitations {
+export class FirstMembers {
   readonly #client: TranslatedClient
   readonly #timers: Timers
   /** The first one is being sent, or is next. */
