@@ -182,7 +182,7 @@ export class Hub implements Topics {
     }
     if (command.kind === 'note')
       return this.#requests.command(from, request, command, attached, done)
-    this.#publishes.behind(from, topic, done, this.#command.bind(this, from, request, done))
+    this.#publishes.behind(from, request, done, this.#command.bind(this, from, request, done))
   }
 
   #command(from: Subscriber, request: TopicRequest, done: () => void, until?: number): void {

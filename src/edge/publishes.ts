@@ -6,7 +6,6 @@ import type { CtrlPart } from '../chat/replies.ts'
 import type { NewScheduled } from '../chat/scheduled.ts'
 import type { ErrorCode } from '../errors.ts'
 import { kindOf } from '../ids/topic-name.ts'
-import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import type { Clock, Metrics } from '../ports.ts'
@@ -99,14 +98,20 @@ export class Publishes {
    */
   behind(
     from: Subscriber,
-    topic: TopicName,
+    { topic, command }: TopicRequest,
     done: () => void,
     then: (until?: number) => void,
   ): void {
     const line = this.#deps.numbering.lineOf(from.sid, topic)
     if (line?.hasWaiting !== true) return then()
     const until = this.#deps.clock.monotonic() + limits.requestDeadlineMs
-    line.behind(() => (from.hasEnded ? done() : then(until)))
+    // Bans and publishes by turns take a round trip for each pair. Later ones wait in the session, or their time would run out here.
+    const goOn = isBan(command, from.uid) ? from.begin?.(true, false) : undefined
+    line.behind(() => {
+      if (from.hasEnded) done()
+      else then(until)
+      goOn?.()
+    })
   }
 
   /** If the request is a ban, the session's later publishes to the topic wait for it. Call the result in place of `done`. */
@@ -129,7 +134,7 @@ export class Publishes {
   ): void {
     this.behind(
       from,
-      request.topic,
+      request,
       done,
       (until) => void this.#schedule(from, request, command, at, until).then(done),
     )

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
 import { limits } from '../../src/limits.ts'
 import { group, Scene } from '../conformance/topic.ts'
+import { VirtualEdge } from '../session/virtual-edge.ts'
 import { LateLinks } from './late-links.ts'
 
 type Change = (ben: string, cem: string) => Command
@@ -94,4 +95,23 @@ test.for([
 ] as const)('messages do not wait for %s', async ([, change]) => {
   const { codes } = await writtenBehind(change)
   expect(codes()).toEqual([undefined, 202, 202])
+})
+
+test('a bot that removes many at once, and says so after each, has nothing refused by a far owner', async () => {
+  const { world, clients } = await Scene.make({ nodes: 3, owner: 1, place: () => 3 }, 13)
+  const members = clients.slice(1)
+  const bot = new VirtualEdge(world, world.node(3)).connect(clients[0]!.uid, 'bot')
+  await bot.ask('sub', { topic: group })
+  const late = new LateLinks(world)
+  late.hold(3, 1)
+  const ids = members.flatMap(({ uid }) => [
+    bot.send('del', { topic: group, what: 'sub', user: uid }),
+    bot.send('pub', { topic: group, content: uid }),
+  ])
+  for (let round = 0; round <= members.length; round++) {
+    late.pass(3, 1, Infinity)
+    await world.settle(300)
+  }
+  expect(ids.map((id) => bot.answer(id)?.code)).toEqual(members.flatMap(() => [200, 202]))
+  expect(members.map((it) => it.data(group).length)).toEqual([...members.keys()])
 })
