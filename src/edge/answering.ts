@@ -28,6 +28,7 @@ import { lightMembers, memberRows } from './member-rows.ts'
 import { findMessageAt } from './message-at.ts'
 import { searchTopic, searchTopics, unreadableTopic } from './message-search.ts'
 import type { MessageSearch } from './message-search.ts'
+import { OpenPages } from './open-pages.ts'
 import { neededList, readable } from './phone-apps.ts'
 import type { Proxies } from './proxies.ts'
 import { readAs, refusalIn, usualPage } from './reads.ts'
@@ -79,6 +80,7 @@ export class Answering {
   readonly #long: LongAnswers
   readonly #lists: ListTurns
   readonly #order: ListOrder
+  readonly #open = new OpenPages()
 
   constructor(deps: AnsweringDeps) {
     this.#deps = deps
@@ -99,6 +101,11 @@ export class Answering {
 
   forget(sid: SessionId): void {
     this.#long.forget(sid)
+  }
+
+  /** An answer has come. Earlier ones leave out the messages that it calls deleted. */
+  came(sid: SessionId, topic: TopicName, parts: readonly ReplyPart[]): void {
+    this.#open.shorten(sid, topic, parts)
   }
 
   /** Sends the parts that need nothing more, up to the first that does. Returns the others. */
@@ -130,7 +137,8 @@ export class Answering {
       giveBack = pages.keep(payer, bytesOfReactions(part.value))
       return giveBack === null ? droppedReactions : part
     })
-    return this.#inOrder(answer, waiting, page).finally(() => giveBack?.())
+    const write = (it: Answer) => this.#inOrder(it, waiting, page)
+    return this.#open.during(answer, waiting, write).finally(() => giveBack?.())
   }
 
   /** Later answers do not wait for the messages behind the last list: a slow client may take long for them. */

@@ -11,7 +11,7 @@ interface ListOrderDeps {
   readonly timers: Timers
 }
 
-/** True for a list or description, which an older one would undo. Messages and deletions add up in any order. */
+/** True for a list or description, which an older one would undo. Messages need no order: `OpenPages` keeps out those that were deleted. */
 export function keepsOrder(part: ReplyPart, { search }: Answer): boolean {
   return mayUndoNews([part], search) && !(part.kind === 'meta' && part.part === 'del')
 }

@@ -278,6 +278,7 @@ export class Requests {
       resumed(request, answered, attach),
       attach?.[3] === true,
     )
+    this.#answering.came(from.sid, request.topic, parts)
     const rest = this.#answering.writeNow(from, to, ts, parts)
     this.#holds.answered(from, request, rest)
     if (attach === null) this.#notEntered(from, request, place)

@@ -83,3 +83,29 @@ test('behind a list that is stuck halfway, the next is refused in time, and all 
   await world.settle(maxHoldMs)
   expect(admin.pres('acs').at(-1)).toMatchObject({ dacs: { want: '-P' } })
 })
+
+test.for([
+  ['chat', { kind: 'sub', get: { what: ['desc', 'data', 'del'], data: { since: 3 } } }],
+  ['group', { kind: 'sub', get: { what: ['del'] } }],
+  ['group', { kind: 'sub' }, { kind: 'get', query: { what: ['del'] } }],
+] as const)('in a %s no message of an earlier stay comes behind its deletion: %j', async (row) => {
+  const [name, ...commands] = row
+  const { world, clients } = await Scene.make({ nodes: 3, owner: 1, place: () => 2 }, 2)
+  const [ann, ben] = [clients[0]!, clients[1]!]
+  const topic = name === 'chat' ? p2pName(ann.uid, ben.uid) : group
+  await ann.sub(topic)
+  for (const text of ['kept', 'deleted']) ann.publish(topic, text)
+  await world.settle()
+  await ben.ask(topic, { kind: 'leave', unsub: false })
+  ben.got.length = 0
+  ben.isSlow = true
+  await ben.sub(topic, { get: { what: ['desc', 'data'] } })
+  await ben.ask(topic, { kind: 'leave', unsub: false })
+  await ann.ask(topic, { kind: 'del', what: 'msg', delseq: [{ low: 2 }], hard: true })
+  for (const command of commands) await ben.ask(topic, command)
+  await world.settle()
+  ben.ease()
+  await world.settle()
+  const told = ben.got.flatMap(({ data, meta }) => data?.content ?? meta?.del?.delseq ?? [])
+  expect(told).toEqual([{ low: 2 }, 'kept'])
+})
