@@ -204,7 +204,7 @@ export class Codes {
 
   /**
    * `{login reset}`: sends a code to the address, if somebody has proved it. Whoever asks gets the same
-   * answer at once, so nobody learns who has an account.
+   * answer at once, so it does not tell who has an account.
    */
   beginReset(text: string, network: string, lang: string): Refusal | null {
     const [scheme = '', meth = '', ...rest] = text.split(':')
@@ -242,7 +242,7 @@ export class Codes {
     if (address === null) return refusal('auth-failed', { what: 'auth' })
     const holder = await this.#deps.topics.ask(nameOf(meth, address.val), { kind: 'name-find' })
     if (holder === undefined) return refusal('no-owner')
-    // An unknown address takes the same steps, and so the same time, as a wrong code.
+    // An unknown address takes the same steps as a wrong code. Only the commit that counts the guess is missing.
     const uid = typeof holder === 'string' ? (holder as UserId) : nobodyAt(address)
     const right = await this.#check(uid, 'reset', meth, code, by)
     if (isRefusal(right)) {

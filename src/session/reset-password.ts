@@ -26,7 +26,7 @@ interface ResetRefusals {
 
 /**
  * Sets a new password for whoever has the code that was sent to their address (protocol.md 8.6). `code`:
- * `123456:email:a@b.com`, `secret`: `:password`; both in base64. An unknown address takes as long as a
+ * `123456:email:a@b.com`, `secret`: `:password`; both in base64. An unknown address takes about as long as a
  * wrong code. All sessions and tokens of the account end.
  */
 export async function resetPassword(
