@@ -95,6 +95,8 @@ export interface GetQuery {
   readonly react?: NonNullable<GetQuery['data']>
   /** The client understands reactions, so messages come with them. */
   readonly withReactions?: boolean
+  /** The edge sends no messages behind the first page that the owner reads. No client can set it, only a translator. */
+  readonly onePage?: boolean
 }
 export const getWords = ['desc', 'sub', 'data', 'del', 'tags', 'cred', 'aux', 'react'] as const
 export type GetWord = (typeof getWords)[number]

@@ -16,6 +16,8 @@ export interface Answer {
   readonly search?: GetQuery['data'] | undefined
   /** Which reactions were asked for. */
   readonly react?: GetQuery['react'] | undefined
+  /** History ends with the first page that has messages. */
+  readonly onePage?: boolean | undefined
   /** Says which messages were deleted since the request. */
   readonly isDeleted?: IsDeleted | undefined
 }

@@ -14,7 +14,7 @@ import type { ServerMessage } from './server-message.ts'
  * steps, because the next one may wait long for the user's debt. `first` and `more` give undefined if no answer comes.
  */
 export async function* historySteps(
-  { to, ts }: Answer,
+  { to, ts, onePage }: Answer,
   part: HistoryPart,
   frames: PageFrames,
   first: () => Promise<FirstPage>,
@@ -36,7 +36,7 @@ export async function* historySteps(
     const left = below(ranges, page?.cutAt ?? 0)
     // A row may be removed before the owner reads it. That message counts as any other that was deleted meanwhile.
     if (page) count += countIds(ranges) - countIds(left)
-    ranges = left
+    ranges = onePage === true && page?.messages[0] !== undefined ? [] : left
     if (page === undefined) return [noOwnerMessage(to, ts)]
     const reactions = new Map(page?.reactions)
     const shown = (page?.messages ?? []).map(([seq, from, at, head, content]) => {

@@ -293,10 +293,12 @@ export class Requests {
     if (isEarly) done()
     const { topic, asChan } = request
     const reader = { topic, partition: partitionOf(topic, this.#count), asChan, subscriber: from }
-    const [search, react] = [searchOf(request.command), queryIn(request.command)?.react]
+    const search = searchOf(request.command)
+    const { react, onePage } = queryIn(request.command) ?? {}
+    const isDeleted = awaited?.isDeleted
     this.#answering
       .writeRest(
-        { reader, to, ts, until, isAnswered, search, react, isDeleted: awaited?.isDeleted },
+        { reader, to, ts, until, isAnswered, search, react, onePage, isDeleted },
         rest,
         () => awaited?.handOver() ?? nothing,
       )

@@ -18,14 +18,14 @@ export class FoundMessages {
   readonly #ranks: FoundMessage[][] = []
   #count = 0
 
-  /** How many messages of a further chat are worth reading. */
+  /** How many messages of a chat are worth reading. */
   get room(): number {
     return this.#count < maxFound ? maxOfChat : this.#ranks.length
   }
 
-  /** The messages of one chat, the newest first. */
-  add(messages: readonly FoundMessage[]): void {
-    for (const [rank, message] of messages.entries()) (this.#ranks[rank] ??= []).push(message)
+  /** Messages of one chat, the newest first, behind so many `newer` ones of it. Together they fit into {@link room}. */
+  add(messages: readonly FoundMessage[], newer: number): void {
+    for (const [n, message] of messages.entries()) (this.#ranks[newer + n] ??= []).push(message)
     for (this.#count += messages.length; this.#count > maxFound; this.#count--) {
       const oldest = this.#ranks.at(-1) as FoundMessage[]
       oldest.pop()

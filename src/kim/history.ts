@@ -9,24 +9,23 @@ import { askAgain, isPassing, liveCursor } from '../session/translated-client.ts
 import type { TranslatedClient } from '../session/translated-client.ts'
 import { AwaitedStreams } from './awaited-streams.ts'
 import { Beginnings } from './beginnings.ts'
-import { cutTo, kimContentOf, convertedTo, withoutContent } from './contents.ts'
+import { ChatsInTurns } from './chats-in-turns.ts'
+import type { IndexPage } from './chats-in-turns.ts'
+import { cutTo, kimContentOf } from './contents.ts'
 import type { KimContent } from './contents.ts'
-import { FoundMessages, maxFound, maxOfChat } from './found-messages.ts'
+import { maxFound, maxOfChat } from './found-messages.ts'
 import type { FoundMessage } from './found-messages.ts'
 import { countUpTo, messageIdOf, timeIn } from './message-id.ts'
 import { ConversionPace } from './conversion-pace.ts'
+import { PageReader, pageSize } from './page-reader.ts'
 import { Stream } from './stream.ts'
 
-/** Messages that are read at a time. */
-const pageSize = 100
 /** Chats whose rows are asked for at the same time. */
 const rowsAtOnce = 16
 /** Numbers of messages that are remembered for one client. Above: the first ones are looked up again. */
 const maxKnown = maxFound
 /** Characters of contents that are asked for together. Above: long ones are cut to an equal share, which is never below 5,000. */
 const maxContentsLength = 1_000_000
-/** A message that takes more memory is converted as soon as it comes, and only the result is kept, bytes. */
-const maxKeptBytes = 16 * 1024
 /** A client that never had anything gets what came since then, ms. */
 const firstMs = 15 * 86_400_000
 
@@ -48,32 +47,22 @@ export class KimHistory {
   readonly #streams = new Map<string, Stream>()
   readonly #awaited: AwaitedStreams
   readonly #beginnings: Beginnings
-  #reading: {
-    readonly topic: string
-    readonly found: Map<number, DataObject>
-    wants(seq: number): boolean
-    /** Characters of each content that are needed. */
-    readonly length: number
-  } | null = null
+  readonly #pages: PageReader
 
   /** `loggedInAt`: by the clock of an owner, ms. */
   constructor(client: TranslatedClient, services: ProtocolServices, uid: UserId, loggedInAt = 0) {
     this.#uid = uid
     this.#beginnings = new Beginnings(loggedInAt)
     this.#awaited = new AwaitedStreams(client, services.timers)
+    this.#pages = new PageReader(client, services.timers)
     this.#client = client
     this.#services = services
   }
 
-  /** A message came. True if it is no push: it belongs to a page that is being read, or is old. `weight`: its memory, bytes. */
-  takes(data: DataObject, weight = 0): boolean {
+  /** A message came. True if it is no push: it belongs to a page that is being read, or is old. The others: as for the page. */
+  takes(data: DataObject, weight = 0, length = 0): boolean {
+    if (this.#pages.takes(data, weight, length)) return true
     const { topic, seq, ts } = data
-    if (this.#reading?.topic === topic && this.#reading.wants(seq)) {
-      const { found, length } = this.#reading
-      if (length === 0) found.set(seq, withoutContent(data))
-      else found.set(seq, weight > maxKeptBytes ? convertedTo(length, data) : data)
-      return true
-    }
     const stream = this.#streams.get(topic)
     if (stream === undefined) return false
     stream.last = seq
@@ -249,7 +238,9 @@ export class KimHistory {
     const since = id > 0n ? timeIn(id) : this.#services.clock.now() - firstMs
     if (isIndex) this.#beginnings.listed(topics, since, id)
     const ask = { kind: 'row', uid, maxMissed: maxOfChat, bare: true } as const
-    const found = new FoundMessages()
+    const chats = new ChatsInTurns((topic, low, end) =>
+      this.#page(topic, { low, end, since, after: id }),
+    )
     for (let at = 0; at < topics.length; at += rowsAtOnce) {
       const some = topics.slice(at, at + rowsAtOnce)
       await this.#client.paysForQuestions(some.length)
@@ -263,14 +254,16 @@ export class KimHistory {
         const low = id > 0n ? 1 : (row.missedAfter ?? row.recv) + 1
         const topic = clientTopicName(some[i] as TopicName, uid, row.chan === true)
         const high = isIndex ? row.seq : await this.#placeIn(topic)
-        const later =
-          high === undefined ? high : await this.#since(topic, { low, high, since }, found.room)
-        if (later === undefined) return undefined
-        found.add(later.filter((message) => message.id > id))
+        if (high === undefined) return undefined
+        if (high < low) continue
+        const code = await this.#pages.patiently(
+          () => this.#entering(topic) ?? this.#begin(topic, high, true),
+        )
+        if (code >= 500 || (code < 300 && !(await chats.begin(topic, low, high)))) return undefined
       }
     }
-    const all = found.all()
-    for (const message of all) this.note(message)
+    const all = await chats.finish()
+    for (const message of all ?? []) this.note(message)
     return all
   }
 
@@ -312,14 +305,14 @@ export class KimHistory {
     }
     const found = new Map<bigint, DataObject>()
     for (const [topic, seqs] of wanted) {
-      if ((await this.#patiently(() => this.attach(topic))) >= 500) return undefined
+      if ((await this.#pages.patiently(() => this.attach(topic))) >= 500) return undefined
       for (let at = 0; at < seqs.length; at += pageSize) {
         const some = new Set(seqs.slice(at, at + pageSize))
         const ranges = [...some].toSorted((a, b) => a - b).map((low) => ({ low }))
         const query = { ranges, limit: pageSize }
-        const page = await this.#read(topic, query, (seq) => some.has(seq), length)
+        const page = await this.#pages.read(topic, query, (seq) => some.has(seq), length)
         if (page === undefined) return undefined
-        for (const data of page) found.set(this.note(data), data)
+        for (const data of page.all) found.set(this.note(data), data)
       }
     }
     return found
@@ -327,70 +320,26 @@ export class KimHistory {
 
   /** The message behind which the stream of the topic goes on. Undefined: no answer came. */
   async #placeIn(topic: string): Promise<number | undefined> {
-    const code = await this.#patiently(() => this.attach(topic))
+    const code = await this.#pages.patiently(() => this.attach(topic))
     if (code >= 300) return code >= 500 ? undefined : 0
     const stream = this.#streams.get(topic)
     return stream === undefined ? 0 : Math.max(stream.begins, stream.last)
   }
 
-  /** Messages from `low` to `high` that came at `since` or later, the newest first, in pages until there are `most`. */
-  async #since(
+  /** The newest messages of a chat from `low` on and below `end`, as far as they came at `since` or later, and behind `after`. */
+  async #page(
     topic: string,
-    { low, high, since }: Readonly<Record<'low' | 'high' | 'since', number>>,
-    most: number,
-  ): Promise<FoundMessage[] | undefined> {
-    if (high < low) return []
-    const code = await this.#patiently(
-      () => this.#entering(topic) ?? this.#begin(topic, high, true),
-    )
-    if (code >= 300) return code >= 500 ? undefined : []
-    const all: FoundMessage[] = []
-    for (let before = high + 1; before > low && all.length < most;) {
-      const end = before
-      const query = { since: low, before, limit: pageSize }
-      const page = await this.#read(topic, query, (seq) => seq >= low && seq < end)
-      if (page === undefined) return undefined
-      const late = page.filter(({ ts }) => Date.parse(ts) >= since)
-      for (const { seq, ts, from: sender } of late) {
-        all.push({ id: this.idOf({ topic, seq, ts }), topic, seq, ts, from: sender })
-      }
-      if (late.length < page.length || page.length === 0) break
-      before = Math.min(...page.map(({ seq }) => seq))
-    }
-    return all
-  }
-
-  /** Undefined: the owner did not answer, or not with all. */
-  async #read(
-    topic: string,
-    query: object,
-    wants: (seq: number) => boolean,
-    length = 0,
-  ): Promise<DataObject[] | undefined> {
-    const found = new Map<number, DataObject>()
-    const ask = (): Promise<number> =>
-      new Promise((resolve) => {
-        this.#reading = { topic, found, wants, length }
-        this.#client.request('get', { topic, what: 'data', data: query }, ({ code }) => {
-          this.#reading = null
-          resolve(code)
-        })
-      })
-    let code = await this.#patiently(ask)
-    // All of the page was deleted on its way. That says nothing about older messages.
-    if (code === 208 && found.size === 0) code = await this.#patiently(ask)
-    if (code >= 500) return undefined
-    // The stream may have brought older ones meanwhile. The next page must not begin below those.
-    return [...found.values()].toSorted((a, b) => b.seq - a.seq).slice(0, pageSize)
-  }
-
-  /** The requests for a long index use up the user's rate. Then this waits, or chats would be left out. */
-  async #patiently(ask: () => Promise<number>): Promise<number> {
-    for (;;) {
-      const code = await ask()
-      if (code !== 429) return code
-      await new Promise<void>((resolve) => askAgain(this.#client, this.#services.timers, resolve))
-    }
+    { low, end, since, after }: Record<'low' | 'end' | 'since', number> & { after: bigint },
+  ): Promise<IndexPage | undefined> {
+    const query = { since: low, before: end, limit: pageSize }
+    const page = await this.#pages.read(topic, query, (seq) => seq >= low && seq < end)
+    if (page === undefined) return undefined
+    const late = page.all.filter(({ ts }) => Date.parse(ts) >= since)
+    const messages = late
+      .map(({ seq, ts, from }) => ({ id: this.idOf({ topic, seq, ts }), topic, seq, ts, from }))
+      .filter(({ id }) => id > after)
+    const before = late.length < page.all.length ? 0 : (late.at(-1)?.seq ?? 0)
+    return { messages, length: page.length, before }
   }
 }
 

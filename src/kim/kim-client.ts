@@ -356,7 +356,7 @@ export class KimClient implements Translator {
   }
 
   #take(message: ParsedMessage, data: DataObject): void {
-    if (this.#history?.takes(data, message.weight) === true) return
+    if (this.#history?.takes(data, message.weight, message.json.length) === true) return
     if (data.from === this.#uid) return this.#echoes.came(data)
     if (this.#held === null) return this.#push(lightened(message))
     this.#held.push(this.#backlog.add(lightened(message)))

@@ -165,6 +165,8 @@ export interface ExtraBody {
   attachOnly?: Maybe<boolean>
   /** With `{set sub}` of a translator: do nothing if the user is or was in the group. */
   onlyNew?: Maybe<boolean>
+  /** With `{get data}` of a translator: large messages may end the answer before its `limit`. */
+  onePage?: Maybe<boolean>
   /** With `{get data}`: only messages that contain these words. */
   search?: Maybe<string>
   /** With `{get data}`: only messages of this user. */
@@ -185,6 +187,7 @@ export const isExtra: Check = shape({
   cursor: count,
   attachOnly: flag,
   onlyNew: flag,
+  onePage: flag,
   search: text,
   from: text,
   time: text,

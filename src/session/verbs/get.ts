@@ -23,7 +23,8 @@ export const get: VerbHandler = {
       return malformed(
         'search, from or time go with what: "data" alone, time without the others; search needs 1 to 32 words, from is an id as usr…, and time looks like 2026-12-01T00:00:00Z',
       )
-    return session.request(address, body, { kind: 'get', query: found })
+    const short = session.isTranslated && extra?.onePage === true ? { onePage: true } : {}
+    return session.request(address, body, { kind: 'get', query: { ...found, ...short } })
   },
 }
 
