@@ -25,9 +25,11 @@ test('P10: a client that has logged in does not keep its cookies in memory', asy
     return (liveHeap() - before) / count
   }
   await bytesEach(30, 'a=b') // compiles the code
-  const plain = await bytesEach(60, 'a=b')
-  const large = await bytesEach(60, 'a='.padEnd(15_000, 'b'))
+  // What earlier tests of this worker have left may come or go in one round.
+  const more: number[] = []
+  for (let round = 0; round < 3; round++)
+    more.push((await bytesEach(20, 'a='.padEnd(15_000, 'b'))) - (await bytesEach(20, 'a=b')))
   for (const socket of sockets) socket.terminate()
   await live.close()
-  expect(large - plain).toBeLessThan(7_500)
+  expect(more.toSorted((a, b) => a - b)[1]).toBeLessThan(7_500)
 })
