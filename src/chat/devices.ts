@@ -57,8 +57,6 @@ export type NoticeRequest =
       readonly upTo?: number
       /** The time of who asks, ms. A registration with a time after that does not count as later. */
       readonly now?: number
-      /** The session that logs out. Its own registration does not count as later. Owners up to 0.4.7 ignore it. */
-      readonly sid?: SessionId
       readonly auth?: string
     }
   /** User: something in `topic` waits for them; in `seen` nothing does any more. → NoticeTargets | null */
@@ -73,8 +71,6 @@ export type NoticeRequest =
       readonly from: UserId | ''
       readonly only?: UserId
     }
-
-type Removal = Extract<NoticeRequest, { kind: 'device-remove' }>
 
 export type NoticeResponse = NoticeTargets | NoticeReaders
 
@@ -125,13 +121,10 @@ export class Devices {
     return this.#devices.reduce((sum, { id }) => sum + deviceBytes + 2 * id.length, 0)
   }
 
-  add(device: Device, now: number): void {
-    const known = this.#find(device.id)
+  add(device: Device): void {
     // Its name keeps the latest of the user's claims, and an earlier time would never free it.
-    const at = Math.max(device.at, known?.at ?? 0)
-    // A login that comes late must not get the right to end a later one.
-    const { sid } = known !== undefined && isLater(known, device.at, now) ? known : device
-    const all = [...this.#devices.filter((it) => it !== known), ownJson({ ...device, at, sid })]
+    const at = Math.max(device.at, this.#find(device.id)?.at ?? 0)
+    const all = [...this.#devices.filter(({ id }) => id !== device.id), ownJson({ ...device, at })]
     this.#devices = all.slice(-maxDevices)
     this.#lost.push(...all.slice(0, -maxDevices))
     this.dirty = true
@@ -148,10 +141,9 @@ export class Devices {
     return own !== undefined && own.replaceAll('=', '') !== auth.replaceAll('=', '')
   }
 
-  /** Returns false if there was none. */
-  remove({ id, at, upTo = Infinity, sid }: Removal, now: number): boolean | 'later' {
-    const known = this.#find(id)
-    if (known !== undefined && known.sid !== sid && isLater(known, upTo, now)) return 'later'
+  /** Returns false if there was none. A registration after `now` is that of a wrong clock, and does not count as later. */
+  remove(id: string, now: number, at?: number, upTo = Infinity): boolean | 'later' {
+    if (this.#devices.some((it) => it.id === id && it.at > upTo && it.at <= now)) return 'later'
     return this.#keep((it) => it.id !== id || (at !== undefined && it.at !== at))
   }
 
@@ -199,11 +191,6 @@ export class Devices {
   }
 }
 
-/** True if the device has registered since `time`. A registration after `now` is that of a wrong clock, and does not count. */
-function isLater({ at }: Device, time: number, now: number): boolean {
-  return at > time && at <= now
-}
-
 /** `serial`: that of the account's valid logins. Null: it has none, because it is suspended or not there. */
 export function answerDevices(
   devices: Devices,
@@ -213,13 +200,13 @@ export function answerDevices(
 ): NoticeTargets | boolean | 'taken' | 'later' | null {
   if (ask.kind === 'device-add') {
     const isValid = serial !== null && (ask.serial ?? serial) >= serial
-    if (isValid) devices.add(ask.device, now)
+    if (isValid) devices.add(ask.device)
     else devices.refuse(ask.device)
     return isValid || null
   }
   if (serial === null) return null
   if (ask.kind === 'notice') return devices.notice(ask.topic, ask.seen)
-  const { id, auth } = ask
+  const { id, at, upTo, auth } = ask
   if (auth !== undefined && devices.hasOtherKey(id, auth)) return 'taken'
-  return devices.remove(ask, Math.min(now, ask.now ?? now))
+  return devices.remove(id, Math.min(now, ask.now ?? now), at, upTo)
 }

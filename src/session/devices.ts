@@ -82,7 +82,7 @@ export function tellDevice(session: Session, before = ''): Promise<void> | null 
   const tell = async (): Promise<void> => {
     // A device is lost without push, too: other nodes may have it, or this one later.
     // The user may log in there again while the request travels, or is repeated.
-    const removal = { kind: 'device-remove', id: before, upTo: device.at, sid } as const
+    const removal = { kind: 'device-remove', id: before, upTo: device.at } as const
     const remove = () =>
       owed.until(topics.order(uid, removal), { request: removal.kind, entity: uid })
     const isLost = before !== '' && (await remove()) instanceof Unanswered

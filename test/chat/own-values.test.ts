@@ -50,7 +50,7 @@ test.for<[string, (part: string) => unknown]>([
     'a device',
     (part) => {
       const devices = new Devices(undefined)
-      devices.add(device('phone', part), 0)
+      devices.add(device('phone', part))
       return devices
     },
   ],
@@ -73,7 +73,7 @@ test.for<[string, (part: string) => unknown]>([
 test('P10: the devices of a user count for the memory of the cache', () => {
   const record = new UserRecord([])
   const before = record.weight
-  for (let n = 0; n < 16; n++) record.devices.add(device(String(n).padEnd(1_024, 'я')), 0)
+  for (let n = 0; n < 16; n++) record.devices.add(device(String(n).padEnd(1_024, 'я')))
   expect(record.weight - before).toBeGreaterThan(16 * 2 * 1_024)
 })
 

@@ -78,45 +78,6 @@ test.for([
   expect(await isDeviceOf(topics, anna, device)).toBe(stays)
 })
 
-/** Anna's phone: `logIn` says by which session and with which time. The log-out of session `own` begins at `at`, and arrives now. */
-function annasPhone() {
-  const w = people()
-  const ask = async (entity: string, request: EntityRequest) => w.ask(entity, request)
-  const topics = { ask, order: ask }
-  const device: Device = { id: 'phone', platform: '', lang: '', at: 0, sid: '' }
-  const logIn = (sid: string, at: number) =>
-    claimDevice(topics, { uid: anna, serial: 1 }, { ...device, sid, at })
-  const logOut = (at: number) => {
-    const times = [at]
-    const clock = { now: () => times.pop() ?? w.now }
-    const deps = { topics, clock, owed: { until: (work: unknown) => work } }
-    const session = { deps, uid: anna, sid: 'own', device: '', platform: 'ios' }
-    return tellDevice(session as unknown as Session, 'phone')
-  }
-  return { w, logIn, logOut, isHers: () => isDeviceOf(topics, anna, device) }
-}
-
-test.for(['own', 'earlier'])(
-  'a log-out ends the notices, although it is held up until the time that a wrong clock gave its %s login',
-  async (sid) => {
-    const { w, logIn, logOut, isHers } = annasPhone()
-    const began = w.now
-    await logIn(sid, began + 60_000)
-    if (sid !== 'own') await logIn('own', began)
-    w.now += 61_000
-    await logOut(began + 1_000)
-    expect(await isHers()).toBe(false)
-  },
-)
-
-test('a login and its log-out that both come late leave a later login', async () => {
-  const { w, logIn, logOut, isHers } = annasPhone()
-  await logIn('later', w.now)
-  await logIn('own', w.now - 2_000)
-  await logOut(w.now - 1_000)
-  expect(await isHers()).toBe(true)
-})
-
 const ends = {
   'a log-out': { uid: anna, device: '' },
   'a log-out that must be repeated': { uid: anna, device: '', lost: 1 },
