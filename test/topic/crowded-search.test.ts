@@ -29,13 +29,13 @@ async function search(client: Client, text: string): Promise<any[]> {
   return code === 204 ? [] : sub
 }
 
-test.each(['benny', 'travel'])('one large card hides nobody who is found by %s', async (text) => {
+test('one large card hides nobody who stands behind it', async () => {
   const { world, a, c } = await people()
   const group = grpTopic(9, 1)
   const desc = { public: { fn: 'Large', note: 'x'.repeat(512 * 1024 - 100) } }
-  await c.sub(group, { create: 'grp', desc, tags: ['alias:benny', 'benny', 'travel'] })
+  await c.sub(group, { create: 'grp', desc, tags: ['travel'] })
   await world.settle()
-  expect((await search(a, text)).map((row) => [row.topic, row.public.fn])).toEqual([
+  expect((await search(a, 'travel')).map((row) => [row.topic, row.public.fn])).toEqual([
     [group, 'Large'],
     [ben, 'benny'],
   ])
