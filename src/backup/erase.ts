@@ -35,6 +35,8 @@ import type { BackupManifest } from './manifest.ts'
 import type { Repository } from './repository.ts'
 import { erasedUserIn, nameOf, rowsIn, topicRowOf, userKeyBytes } from './row-facts.ts'
 import type { TopicRow } from './row-facts.ts'
+import { unheardNames } from './unheard-names.ts'
+import type { UnheardNames } from './unheard-names.ts'
 
 /**
  * Takes what these users were and wrote out of a backup: account, login name and password, messages, files, notes. Stores
@@ -49,11 +51,11 @@ export async function eraseFromBackup(
 ): Promise<BackupManifest> {
   const partitions = [...manifest.partitions]
   const files = new Set<FileId>()
-  const released = new Map<FileId, number>()
+  const released = new Set<string>()
   let { messages, bytes } = manifest.counts
-  const clean = async (partition: number): Promise<void> => {
+  const clean = async (partition: number, unheard?: UnheardNames): Promise<void> => {
     const chunks = partitions[partition] ?? []
-    const erasure = new Erasure(users, released)
+    const erasure = new Erasure(users, unheard)
     let bytesBefore = 0
     for (const chunk of chunks) {
       const content = await at.get(chunk)
@@ -66,18 +68,16 @@ export async function eraseFromBackup(
     bytes += written.reduce((sum, chunk) => sum + chunk.bytes, 0) - bytesBefore
     messages -= erasure.messageCount
     for (const file of erasure.files) files.add(file)
-    for (const { to, fact } of erasure.outbox) {
-      if (fact.kind === 'file-named')
-        released.set(to as FileId, (released.get(to as FileId) ?? 0) + 1)
-    }
+    for (const { to, fact } of erasure.outbox) if (fact.kind === 'file-named') released.add(to)
   }
   for (const partition of partitions.keys()) if (isSuspect(partition)) await clean(partition)
   // Only now is it known which files of a sign-up nobody else names.
-  const ofSignUps = manifest.files.filter(
-    ({ id, uid }) => !uid && released.has(id) && !files.has(id),
-  )
-  for (const group of new Set(ofSignUps.map(({ id }) => partitionOf(id, partitions.length)))) {
-    await clean(group - 1)
+  const ofSignUps = manifest.files
+    .filter(({ id, uid }) => !uid && released.has(id) && !files.has(id))
+    .map(({ id }) => id)
+  const unheard = await unheardNames(ofSignUps, partitions, at)
+  for (const group of new Set(ofSignUps.map((id) => partitionOf(id, partitions.length)))) {
+    await clean(group - 1, unheard)
   }
   for (const { id, size } of manifest.files) if (files.has(id)) bytes -= size
   return {
@@ -209,8 +209,8 @@ function whoseNames({ to, fact }: OutboxItem): string | null {
 /** What has to go out of one partition. It sees all rows first. */
 class Erasure {
   readonly #users: ReadonlySet<UserId>
-  /** How many references to each file have gone with the users, in other partitions or in an earlier look at this one. */
-  readonly #released: ReadonlyMap<FileId, number>
+  /** Of the files of sign-ups that the users had named. It is known only after a first look at all partitions. */
+  readonly #unheard: UnheardNames
   /** Messages of the users, by topic. */
   readonly #messages = new Map<TopicName, Span[]>()
   readonly files: FileId[] = []
@@ -219,9 +219,9 @@ class Erasure {
   messageCount = 0
   isNeeded = false
 
-  constructor(users: ReadonlySet<UserId>, released: ReadonlyMap<FileId, number> = new Map()) {
+  constructor(users: ReadonlySet<UserId>, unheard: UnheardNames = new Map()) {
     this.#users = users
-    this.#released = released
+    this.#unheard = unheard
   }
 
   look(row: Effect): void {
@@ -264,8 +264,8 @@ class Erasure {
   }
 
   #isTheirs(file: FileId, manifest: Manifest): boolean {
-    const released = this.#released.get(file)
-    const isLeftAlone = released !== undefined && released >= manifest.named
+    const unheard = this.#unheard.get(file)
+    const isLeftAlone = unheard !== undefined && manifest.named + unheard <= 0
     return isErasedFile(isLeftAlone ? { ...manifest, isDeleted: true } : manifest, this.#users)
   }
 

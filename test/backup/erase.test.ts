@@ -12,6 +12,7 @@ import { fileIn, rowsIn } from '../../src/backup/row-facts.ts'
 import { Seal } from '../../src/backup/seal.ts'
 import { openStorage } from '../../src/backup/storage.ts'
 import { verifyBackup } from '../../src/backup/verify.ts'
+import { fileNamed } from '../../src/chat/attachments.ts'
 import { usageOfAll } from '../../src/chat/file-manifest.ts'
 import type { OutboxItem } from '../../src/chat/outcome.ts'
 import { fileIdFromBytes, filePath } from '../../src/ids/file-id.ts'
@@ -255,6 +256,50 @@ test('what an erased user has named and stored is released, with the picture of 
   expect(find(annasFace)).toMatchObject({ shown: true })
   expect([find(forwarded), find(later)]).toMatchObject([{ isDeleted: true }, { isDeleted: true }])
   expect(back.ask(usageOfAll, { kind: 'file-usage' })).toEqual({ files: 3, bytes: 9 })
+})
+
+/** Ben has signed up with a picture, and Anna has sent it to a group. */
+function withSharedFace(): { w: World; face: FileId } {
+  const w = people()
+  const face = upload(w, 1, '')
+  w.run(ben, own(ben), { kind: 'sub' })
+  w.run(ben, own(ben), { kind: 'set', desc: { public: { fn: 'B' } }, files: [face] })
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(anna, team, pub('look', { files: [face] }))
+  return { w, face }
+}
+
+test.for([
+  { who: 'its user', order: [ben, anna] },
+  { who: 'the other', order: [anna, ben] },
+])('a picture of a sign-up goes with the last of two erasures, $who first', async ({ order }) => {
+  const { w, face } = withSharedFace()
+  const { id } = await backup(w)
+  await eraseFromAll(order.slice(0, 1), at)
+  expect((await at.manifest(id)).files).toMatchObject([{ id: face }])
+  await eraseFromAll(order, at)
+  expect((await at.manifest(id)).files).toEqual([])
+  expect((await restored(id, w)).ask(usageOfAll, { kind: 'file-usage' })).toMatchObject({
+    files: 0,
+  })
+})
+
+test('a picture of a sign-up stays for its user, if it had not heard yet of the message of an erased one', async () => {
+  const { w, face } = withSharedFace()
+  w.fact(face, fileNamed(face, -1, false).fact)
+  const cut = cutOf(w, time.now())
+  const rows = async function* () {
+    yield withMail([], [fileNamed(face, 1, false)], 1)
+    yield* cut.rows(1)
+  }
+  const source = { ...cut, rows, file: content }
+  const { id } = await createBackup(source, at, { version: 'test', clock: time }, quiet)
+  await eraseFromAll([anna], at)
+  expect((await at.manifest(id)).files).toMatchObject([{ id: face }])
+  expect((await restored(id, w)).ask(face, { kind: 'file-find' })).toEqual({
+    file: expect.objectContaining({ hash }),
+    shown: false,
+  })
 })
 
 test('a picture of a sign-up that waits for its sweep is in no backup after an erasure', async () => {
