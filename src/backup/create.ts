@@ -16,7 +16,7 @@ import { backupId } from './manifest.ts'
 import type { ClusterName, Counts, BackupManifest, StoredFile } from './manifest.ts'
 import { isSameCluster } from './other-clusters.ts'
 import type { Repository } from './repository.ts'
-import { countRow, erasedUserIn, fileIn, noteUnreadable } from './row-facts.ts'
+import { countRow, erasedUserIn, fileIn, fileNamedIn, noteUnreadable } from './row-facts.ts'
 import type { FileInRow } from './row-facts.ts'
 import { backupFormat, BackupUnusable } from './seal.ts'
 
@@ -90,6 +90,7 @@ export async function createBackup(
   }
   const erased = new Set<UserId>()
   const unreadable = new Set<string>()
+  const beingNamed = new Set<string | null>()
   let done = 0
   await someAtOnce(partitionsAtOnce, [...partitions.keys()], async (i) => {
     for await (const rows of chunksOf(source.rows(i + 1))) {
@@ -100,6 +101,7 @@ export async function createBackup(
         if (user !== null) erased.add(user)
         const file = fileIn(row)
         if (file !== null) found.set(file.id, { ...file, partition: i })
+        beingNamed.add(fileNamedIn(row))
       }
       partitions[i]?.push(await put(encodeEffects(rows)))
       listener.progress(counts, done, partitions.length)
@@ -129,6 +131,7 @@ export async function createBackup(
     files,
     areFilesChecked: true,
     missingFiles,
+    ...deletedAmong(wanted, beingNamed),
     erased: [...erased].sort(),
     ...(unreadable.size > 0 && { unreadable: [...unreadable].sort() }),
     ...(source.isRescued === true && { isRescued: true }),
@@ -140,6 +143,15 @@ export async function createBackup(
   // A rescue names no cluster, but the place must show that it has had a backup.
   if (origin.cluster !== undefined || before === null) await to.sign(origin.cluster ?? {})
   return cleaned
+}
+
+/** A name that is under way may bring a deleted file back. */
+function deletedAmong(
+  files: readonly FoundFile[],
+  beingNamed: ReadonlySet<string | null>,
+): Pick<BackupManifest, 'deletedFiles'> {
+  const deleted = files.filter(({ id, isDeleted }) => isDeleted === true && !beingNamed.has(id))
+  return deleted.length === 0 ? {} : { deletedFiles: deleted.map(({ id }) => id).sort() }
 }
 
 interface FileWork {

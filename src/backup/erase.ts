@@ -86,6 +86,9 @@ export async function eraseFromBackup(
     partitions,
     files: manifest.files.filter(({ id }) => !files.has(id)),
     missingFiles: manifest.missingFiles.filter((id) => !files.has(id)),
+    ...(manifest.deletedFiles && {
+      deletedFiles: manifest.deletedFiles.filter((id) => !files.has(id)),
+    }),
     erased: [...new Set([...(manifest.erased ?? []), ...users])],
   }
 }

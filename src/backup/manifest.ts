@@ -50,6 +50,8 @@ export interface BackupManifest {
   readonly areFilesChecked?: true
   /** Files that it lacks, because no node could give them. Up to 0.3.4 also those that the cluster had removed since the cut. */
   readonly missingFiles: readonly FileId[]
+  /** Files that were deleted, and only waited for their removal. Missing: none, or the program was too old to say it. */
+  readonly deletedFiles?: readonly FileId[]
   /** Topics, users and files with a row that cannot be parsed; the first 100. Their rows are in it as they were. Missing: none is known. */
   readonly unreadable?: readonly string[]
   /** Users who have asked to be forgotten. Nothing of theirs is in it. Missing: there are none. */

@@ -15,7 +15,15 @@ import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { decodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
-import { entityOf, isEntityRow, isFileRow, isTopicRow, rowKeyOffset } from '../partition/rows.ts'
+import { decodeOutboxItem } from '../partition/outbox.ts'
+import {
+  entityOf,
+  isEntityRow,
+  isFileRow,
+  isTopicRow,
+  readMailRow,
+  rowKeyOffset,
+} from '../partition/rows.ts'
 import type { Counts } from './manifest.ts'
 
 /** The key of a member's row begins with the user, and that of the row with the rights is no longer. */
@@ -111,4 +119,11 @@ export function fileIn({ key, value }: Effect): FileInRow | null {
     uid,
     ...(isDeleted && { isDeleted }),
   }
+}
+
+/** The file that a message in an outbox tells of one more name. Null: it is another row. */
+export function fileNamedIn({ key, value }: Effect): string | null {
+  if (isEntityRow(key) || value === null || readMailRow(key, value).kind !== 'item') return null
+  const item = ifReadable(() => decodeOutboxItem(value))
+  return item?.fact.kind === 'file-named' && item.fact.by > 0 ? item.to : null
 }

@@ -111,7 +111,9 @@ export class SingleRestore {
     listener: BackupProgress,
   ) {
     this.#manifest = manifest
-    this.#stored = new Map(manifest.files.map((file) => [file.id, file]))
+    const deleted = new Set(manifest.deletedFiles) // what names these was a dead link
+    const kept = manifest.files.filter(({ id }) => !deleted.has(id))
+    this.#stored = new Map(kept.map((file) => [file.id, file]))
     this.#from = from
     this.#to = to
     this.#listener = listener
