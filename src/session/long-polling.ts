@@ -13,6 +13,7 @@ import type { QueueLimits } from './long-poll.ts'
 import { readMessageBody } from './message-body.ts'
 import type { NewConnections } from './new-connections.ts'
 import { hasBody } from './request-body.ts'
+import { SessionLines } from './session-lines.ts'
 import type { UnfinishedMessages } from './unfinished-messages.ts'
 
 export const longPollPath = '/v0/channels/lp'
@@ -71,7 +72,9 @@ export class LongPolling {
   readonly #deps: LongPollingDeps
   readonly #polls = new Map<string, LongPoll>()
   /** Bodies of one session are read one after another, in the order in which they began to come. */
-  readonly #reading = new Map<string, Promise<unknown>>()
+  readonly #reading = new SessionLines()
+  /** So are its messages given to it: one that waits for the node of the session must not be overtaken. */
+  readonly #giving = new SessionLines()
 
   constructor(deps: LongPollingDeps) {
     this.#deps = deps
@@ -159,20 +162,18 @@ export class LongPolling {
   /** Reads a message and gives it to its session. */
   async #take(call: HttpCall, sid: string, holds: (bytes: number) => void): Promise<void> {
     const { response } = call
-    const read = (this.#reading.get(sid) ?? Promise.resolve()).then(() =>
-      readMessageBody(call, this.#deps.messageBounds, holds),
-    )
     // A connection that breaks in the middle of a body fails this request, and not those behind it.
-    const settled = read.catch(() => null)
-    this.#reading.set(sid, settled)
-    const body = await settled
-    if (this.#reading.get(sid) === settled) this.#reading.delete(sid)
+    const body = await this.#reading.inTurn(sid, response, () =>
+      readMessageBody(call, this.#deps.messageBounds, holds).catch(() => null),
+    )
     if (body === null) return
     if (body.kind === 'endless') return this.#refuse(response, 413, 'too large')
     if (body.kind === 'message' && body.bytes.length === 0) return this.#poll(sid, response)
     const message = body.kind === 'message' ? body.bytes : null
     const tooLarge = body.kind === 'message' ? {} : { tooLarge: body.request }
-    this.#answer(response, await this.#ask({ sid, message, ...tooLarge }))
+    const since = this.#deps.clock.monotonic()
+    const give = () => this.#ask({ sid, message, ...tooLarge }, response, since)
+    this.#answer(response, await this.#giving.inTurn(sid, response, give))
   }
 
   #open({ response, address }: HttpCall): void {
@@ -195,7 +196,7 @@ export class LongPolling {
 
   /** A message for a client that has hung up meanwhile waits for its next poll. */
   async #poll(sid: string, response: ServerResponse): Promise<void> {
-    const answer = await this.#ask({ sid, message: null })
+    const answer = await this.#ask({ sid, message: null }, response)
     if (!Buffer.isBuffer(answer)) return this.#answer(response, answer)
     const giveBack = (): void => void this.#ask({ sid, message: null, missed: answer })
     this.underWay(sid, true) // if the session is here, it goes on when this has run
@@ -213,18 +214,25 @@ export class LongPolling {
     this.#answer(response, answer)
   }
 
-  /** Never fails for a passing reason: stock clients take an error for the end of the session. */
-  async #ask(request: PollRequest): Promise<PollAnswer> {
+  /**
+   * Never fails for a passing reason: stock clients take an error for the end of the session. It does not try again for a
+   * `response` whose client has gone: no bound counts that request any more.
+   */
+  async #ask(
+    request: PollRequest,
+    response?: ServerResponse,
+    since = this.#deps.clock.monotonic(),
+  ): Promise<PollAnswer> {
     const { relay, clock, timers } = this.#deps
     const node = Number.parseInt(request.sid.split('-')[0] as string, 36)
     if (relay === undefined || node === relay.self) return this.#serve(request)
     if (!isNodeIndex(node)) return 'gone'
-    const until = clock.monotonic() + patienceMs
     for (;;) {
       const answer = await relay.ask(node, request)
       if (answer !== 'unreachable') return answer
-      if (clock.monotonic() >= until) return 'gone'
+      if (clock.monotonic() >= since + patienceMs) return 'gone'
       await new Promise<void>((resolve) => timers.after(retryMs, resolve))
+      if (response?.destroyed === true) return null
     }
   }
 
