@@ -10,6 +10,7 @@ import { claimDevice, despiteClocks } from '../session/devices.ts'
 import type { HttpCall, HttpRoute } from '../session/http-route.ts'
 import { readMessageBody } from '../session/message-body.ts'
 import { isRefusal } from '../session/refusal.ts'
+import { hasLogin } from './web-push.ts'
 import { isIP } from 'node:net'
 
 const maxBodyBytes = 8 * 1024
@@ -84,6 +85,7 @@ export function deviceIn(
   const url = URL.canParse(endpoint) ? new URL(endpoint) : null
   if (url === null || !(url.protocol === 'https:' || (allowsPrivate && url.protocol === 'http:')))
     return null
+  if (hasLogin(url)) return null
   const host = url.hostname.replace(/^\[|\]$/g, '')
   if (!allowsPrivate && isIP(host) !== 0 && !isPublic(host)) return null
   const { p256dh, auth } = (keys ?? {}) as Record<string, unknown>

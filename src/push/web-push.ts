@@ -48,7 +48,8 @@ export class WebPush implements PushWay {
   }
 
   async send(uid: UserId, { id: endpoint, keys }: Device, notice: Notice): Promise<Sent> {
-    if (keys === undefined || !isKey(keys.p256dh)) return { kind: 'gone' }
+    if (keys === undefined || !isKey(keys.p256dh) || hasLogin(new URL(endpoint)))
+      return { kind: 'gone' }
     const { generateRequestDetails, getVapidHeaders } = await this.#library
     // The push service learns which notices replace each other, and not whose or where they are.
     const topic = createHash('sha256').update(`${uid} ${notice.topic}`).digest('base64url')
@@ -90,4 +91,9 @@ function isKey(p256dh: string): boolean {
   } catch {
     return false
   }
+}
+
+/** No push service gives out such an address. With some of them a request fails before it leaves, which would pause that service for all. */
+export function hasLogin({ username, password }: URL): boolean {
+  return username !== '' || password !== ''
 }

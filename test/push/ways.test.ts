@@ -223,6 +223,20 @@ test('a subscription whose key is none is forgotten, and its push service is not
   way.close()
 })
 
+// Failures pause the push service for all its users, and Node cannot even begin a request with this name.
+test('so is one with a name or password in its address, and no new one is taken', async () => {
+  const ours = vapidKeys(Buffer.alloc(32, 7))
+  const way = new WebPush({ contact: 'mailto:ops@chat.example', keys: ours, allowsPrivate: true })
+  const known = { p256dh: ours.publicKey, auth: 'A'.repeat(22) }
+  for (const login of ['%E0@', ':%E0@']) {
+    const id = address().replace('//', `//${login}`)
+    expect(await way.send(user, { ...device, id, keys: known }, notice)).toEqual({ kind: 'gone' })
+    const said = JSON.stringify({ endpoint: id, keys: known })
+    expect(deviceIn(said, { allowsPrivate: true, clock })).toBeNull()
+  }
+  way.close()
+})
+
 // A filter of names, or a resolver that is set up wrongly, answers so for every subscription of a service.
 test('a subscription stays while the name of its service leads to a private address', async () => {
   const ours = vapidKeys(Buffer.alloc(32, 7))
