@@ -9,7 +9,7 @@ import type { ProvedLogin } from '../session/login-providers.ts'
 import { isRefusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
 import { provedBy } from './jwt-logins.ts'
-import { otherSystem } from './other-system.ts'
+import { LoginPlaces, otherSystem } from './other-system.ts'
 import type { OpenIdSettings } from './settings.ts'
 
 /** Where people are sent to log in, and where the other system sends them back. */
@@ -21,6 +21,7 @@ const cookie = 'flotilla-openid'
 const patienceS = 600
 /** How long the other system may take to answer this node, s. Above: that request has failed. */
 const answerS = 10
+const notNow = 'The chat cannot let you in at the moment.'
 
 /** Keeps the login where the chat page looks for it, and opens the page. Chats of an unknown user are not this one's (web/one-user.js). */
 const script = (base: string): string => `const { login, chat } = document.body.dataset
@@ -57,6 +58,7 @@ export class OpenIdLogin {
   /** Loaded at the start: a package that Node once could not open, for lack of descriptors, stays missing. */
   readonly #library = import('openid-client')
   readonly #fetch = otherSystem(answerS * 1_000)
+  readonly #places = new LoginPlaces()
   #found: Promise<Configuration> | undefined
 
   constructor(settings: OpenIdSettings, deps: OpenIdDeps) {
@@ -111,18 +113,23 @@ export class OpenIdLogin {
       return this.#refuse(call, 400, 'This login was not begun here, or took too long.')
     const openid = await this.#library
     const here = new URL(this.#settings.page + (request.url ?? ''))
-    const tokens = await openid.authorizationCodeGrant(await this.#configuration(), here, {
-      pkceCodeVerifier: begun.verifier,
-      expectedState: begun.state,
-      expectedNonce: begun.nonce,
-      idTokenExpected: true,
-    })
+    const configuration = await this.#configuration()
+    // Anybody can make up a cookie and a code.
+    const tokens = await this.#places.with(call.address, () =>
+      openid.authorizationCodeGrant(configuration, here, {
+        pkceCodeVerifier: begun.verifier,
+        expectedState: begun.state,
+        expectedNonce: begun.nonce,
+        idTokenExpected: true,
+      }),
+    )
+    if (tokens === null) return this.#refuse(call, 503, notNow)
     const claims = await this.#named(tokens.claims()!, tokens.access_token)
     const login = await this.#deps.admit(provedBy(this.#settings.source, claims))
     if (isRefusal(login)) {
       return errors[login.error].ctrl < 500
         ? this.#refuse(call, 403, 'You may not use this chat.')
-        : this.#refuse(call, 503, 'The chat cannot let you in at the moment.')
+        : this.#refuse(call, 503, notNow)
     }
     const { token, expires } = login
     const kept = JSON.stringify({ token, expires: new Date(Number(expires)).toISOString() })

@@ -8,7 +8,7 @@ import type { Clock, Logger } from '../ports.ts'
 import type { ProvedLogin } from '../session/login-providers.ts'
 import { policyRefusal, refusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
-import { otherSystem } from './other-system.ts'
+import { LoginPlaces, otherSystem } from './other-system.ts'
 import type { RestSettings } from './settings.ts'
 
 /** How long the service may take, ms. */
@@ -48,6 +48,7 @@ export class RestLogins {
   readonly #logger: Logger
   readonly #lines: SeldomLines
   readonly #fetch = otherSystem(answerMs, maxAnswerBytes)
+  readonly #places = new LoginPlaces()
 
   constructor(settings: RestSettings, clock: Clock, logger: Logger) {
     this.#settings = settings
@@ -58,7 +59,8 @@ export class RestLogins {
   /** The service names the user, or lets a new account begin and is told its id. */
   async check(secret: Buffer, address: string): Promise<ProvedLogin | Refusal> {
     const said = { secret: secret.toString('base64'), addr: address }
-    const answer = await this.#ask('auth', said)
+    const answer = await this.#places.with(address, () => this.#ask('auth', said))
+    if (answer === null) return refusal('provider-away')
     if ('error' in answer) return answer
     const rec = answer.rec ?? {}
     const { newacc } = answer

@@ -2,6 +2,7 @@ import { createHook } from 'node:async_hooks'
 import { createServer } from 'node:http'
 import type { RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { expect, onTestFinished, test } from 'vitest'
 import { realClock } from '../../src/node/system.ts'
@@ -108,4 +109,51 @@ test('a crowd of logins takes one lookup and 256 connections', async () => {
   expect(await Promise.race(checks)).toMatchObject({ error: 'provider-away' })
   expect(ports.size).toBeLessThanOrEqual(256)
   await Promise.all(checks)
+})
+
+/** Answers only what has `word` in it. Other requests stay open, as at a system that is slow to refuse. */
+async function answeringOnly(word: string, answer: () => object) {
+  const seen = { open: 0 }
+  const url = await serving((request, response) => {
+    void text(request).then((said) => {
+      if (said.includes(word) || request.method === 'GET') padded(answer, 0)(request, response)
+      else seen.open++
+    })
+  })
+  return { url, seen }
+}
+
+test('one address cannot take all connections to the login service', async () => {
+  const { url, seen } = await answeringOnly('192.0.2.8', () => ({ err: 'failed' }))
+  const logins = new RestLogins({ url }, realClock, silentLogger)
+  const secret = Buffer.from('a')
+  const flood = Array.from({ length: 300 }, () => logins.check(secret, '192.0.2.7'))
+  await expect.poll(() => seen.open).toBeGreaterThan(100)
+  expect(await Promise.race([logins.check(secret, '192.0.2.8'), ...flood])).toMatchObject({
+    error: 'auth-failed',
+  })
+})
+
+test('nor those to a system with OpenID Connect, by logins that it has never begun', async () => {
+  const { url: issuer, seen } = await answeringOnly('honest', (): object => ({
+    issuer,
+    token_endpoint: `${issuer}/token`,
+  }))
+  const { routes } = new OpenIdLogin(
+    { source: 'corp', issuer, page: 'http://chat.example', clientId: 'chat' },
+    { clock: realClock, logger: silentLogger, admit: async () => ({}) },
+  )
+  const begun = Buffer.from('{"state":"s","verifier":"v","nonce":"n"}').toString('base64url')
+  const comeBack = async (address: string, code: string): Promise<string> => {
+    const request = {
+      url: `/?state=s&code=${code}`,
+      headers: { cookie: `flotilla-openid=${begun}` },
+    }
+    const response = { writeHead: () => ({ end() {} }) }
+    await routes[1]!.handle({ request, response, address } as unknown as HttpCall)
+    return code
+  }
+  const flood = Array.from({ length: 300 }, () => comeBack('192.0.2.7', 'made-up'))
+  await expect.poll(() => seen.open, { timeout: 9_000 }).toBeGreaterThan(100)
+  expect(await Promise.race([comeBack('192.0.2.8', 'honest'), ...flood])).toBe('honest')
 })
