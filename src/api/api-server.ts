@@ -67,7 +67,10 @@ export type ApiFamily = (app: FastifyInstance, tools: ApiTools) => void
 
 export interface ApiTools {
   readonly api: Api
-  /** Checks the key as for any other call. Throws a Problem. */
+  /**
+   * Checks the key as for any other call. Throws a Problem. For a call with a body, do that before the body is read, and again
+   * behind it: the key may have been revoked meanwhile. The call counts once.
+   */
   admit(request: FastifyRequest, scope: AppScope): Promise<AppKey>
 }
 
@@ -166,12 +169,16 @@ export class ApiServer {
   }
 
   /** As in AppAccess. The key of a bot that is suspended or deleted opens nothing. */
-  async #admit({ headers, socket }: FastifyRequest, scope: AppScope): Promise<AppKey> {
+  async #admit(request: FastifyRequest, scope: AppScope): Promise<AppKey> {
     if (!this.#deps.ready()) throw new Problem('draining')
-    const app = await this.#access.admit(headers.authorization, scope, () =>
-      this.#meters.stop(socket),
-    )
+    const known = (): void => this.#meters.stop(request.socket)
+    let app = keys.get(request)
+    if (app !== undefined && !admittedEarly.has(request)) return app
+    if (app !== undefined) await this.#access.confirm(app)
+    app ??= await this.#access.admit(request.headers.authorization, scope, known)
     if (app.as !== undefined) await this.#deps.api.accounts.acting(app, undefined)
+    keys.set(request, app)
+    if (!request.raw.complete) admittedEarly.add(request)
     return app
   }
 
@@ -202,10 +209,8 @@ export class ApiServer {
         querystring: { ...objectOf(one.query ?? {}), additionalProperties: false },
       },
       onRequest: async (request) => {
-        const call: CallSoFar = { began: this.#deps.clock.monotonic(), app: null }
-        calls.set(request, call)
-        call.app = await this.#admit(request, one.scope)
-        if (!request.raw.complete) admittedEarly.add(request)
+        calls.set(request, { began: this.#deps.clock.monotonic() })
+        await this.#admit(request, one.scope)
       },
       onError: async (request) => {
         const call = calls.get(request)
@@ -217,7 +222,7 @@ export class ApiServer {
       },
       handler: async (request, reply) => {
         const call = calls.get(request) as CallSoFar
-        const admitted = this.#callOf(one, call.app as AppKey, request, reply)
+        const admitted = this.#callOf(one, keys.get(request) as AppKey, request, reply)
         const answer = await this.#runner.carryOut(one, admitted)
         time(call)
         reply.code(one.status ?? 200)
@@ -269,8 +274,7 @@ export class ApiServer {
       (request, bytes, done) => {
         const text = bytes.toString().replace(/^\uFEFF/, '') // .NET writes this mark first
         texts.set(request, text)
-        // For a path that is none, nobody has asked for a key.
-        if (text === '' || request.is404) return done(null, undefined)
+        if (text === '') return done(null, undefined)
         if (!isUtf8(bytes as Buffer)) return done(new Problem('malformed', 'send JSON in UTF-8'))
         let value: unknown
         try {
@@ -304,12 +308,14 @@ export class ApiServer {
   }
 
   #answerErrors(): void {
-    this.#app.setNotFoundHandler(({ method, url }, reply) =>
+    // Nobody asks for a key there, and a handler for such paths would be called only when the body is in memory.
+    this.#app.addHook('onRequest', ({ is404, method, url }, reply, next) => {
+      if (!is404) return next()
       this.#refuse(
         reply,
         new Problem('not-found', `there is no ${method} ${url}; see /openapi.json`),
-      ),
-    )
+      )
+    })
     this.#app.setErrorHandler((error: Error & { statusCode?: number }, request, reply) => {
       if (error instanceof Problem) return this.#refuse(reply, error)
       const { statusCode = 500, message } = error
@@ -350,12 +356,11 @@ const places: Readonly<Record<string, string>> = {
 interface CallSoFar {
   /** Monotonic ms. The check of the key counts: it waits for an owner, too. */
   readonly began: number
-  /** Null until it is admitted. */
-  app: AppKey | null
 }
 
 /** What earlier steps of a request found out. */
 const calls = new WeakMap<FastifyRequest, CallSoFar>()
+const keys = new WeakMap<FastifyRequest, AppKey>()
 const texts = new WeakMap<FastifyRequest, string>()
 /** Calls whose key was looked at before all of their body had come. */
 const admittedEarly = new WeakSet<FastifyRequest>()

@@ -56,7 +56,8 @@ function routePushes(app: FastifyInstance, tools: ApiTools): void {
     path: string,
     run: (request: FastifyRequest, key: AppKey) => Promise<void> | void,
   ): void => {
-    app.post(`/goim/push/${path}`, async (request) => {
+    const onRequest = async (request: FastifyRequest) => void (await tools.admit(request, 'send'))
+    app.post(`/goim/push/${path}`, { onRequest }, async (request) => {
       await run(request, await tools.admit(request, 'send'))
       return { code: 0, message: '' }
     })

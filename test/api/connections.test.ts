@@ -6,8 +6,9 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { ApiServer } from '../../src/api/api-server.ts'
-import type { ApiFamily } from '../../src/api/api-server.ts'
+import type { ApiFamily, ApiServerDeps } from '../../src/api/api-server.ts'
 import type { Api } from '../../src/api/operation.ts'
+import { pushApi } from '../../src/goim/push-api.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { CertificateSource, Timers } from '../../src/ports.ts'
 import { appKeyHash, appKeyText, newAppKey } from '../../src/session/app-key.ts'
@@ -29,6 +30,7 @@ async function apiWith(
   ready = () => true,
   reads = new SlowReads(),
   certificate?: CertificateSource,
+  own: Partial<ApiServerDeps> = {},
 ) {
   const due: (() => void)[] = []
   const after: Timers['after'] = (_ms, run) => {
@@ -50,6 +52,7 @@ async function apiWith(
     metrics: noMetrics,
     ready,
     families: [family],
+    ...own,
   })
   return { server, due, ...(await server.listen('127.0.0.1', 0)) }
 }
@@ -230,6 +233,48 @@ test('a program that reads only when it has sent all gets the refusal of a large
   for (let n = 0; n < pieces; n++) program.socket.write(piece)
   await once(program.socket, 'drain')
   expect(await program.status()).toBe(404)
+})
+
+test.for([
+  ['/none', 404],
+  ['/goim/push/all', 401],
+] as const)(
+  'a stranger cannot have a body kept for %s: %i comes at once',
+  async ([path, status]) => {
+    const { server, port } = await apiWith(pushApi({} as never))
+    const stranger = await RawClient.open(port)
+    onTestFinished(() => (stranger.close(), server.close()))
+    const body = 'Content-Type: application/json\r\nContent-Length: 999\r\n\r\n{'
+    stranger.socket.write(`POST ${path} HTTP/1.1\r\nHost: x\r\n${body}`)
+    expect(await stranger.status()).toBe(status)
+  },
+)
+
+test.for([
+  ['goes on, and has counted once', false, 200],
+  ['is refused if its key was revoked meanwhile', true, 401],
+] as const)('a push of goim whose body comes late %s', async ([, isRevoked, status]) => {
+  let [now, list, asked] = [1, [{ ...keys[0], scopes: ['send'], perSecond: 1 }], 0]
+  const api = { hub: { ask: async () => (asked++, list) }, sessions: { push: async () => ({}) } }
+  const own = { api: api as unknown as Api, clock: { now: Date.now, monotonic: () => now } }
+  const { server, port } = await apiWith(
+    pushApi({} as never),
+    undefined,
+    undefined,
+    undefined,
+    undefined,
+    own,
+  )
+  const program = await RawClient.open(port)
+  onTestFinished(() => (program.close(), server.close()))
+  const head = `Authorization: Bearer ${appKeyText(key)}\r\nContent-Type: text/plain\r\nContent-Length: 2`
+  program.socket.write(
+    `POST /goim/push/keys?operation=1000&keys=a HTTP/1.1\r\nHost: x\r\n${head}\r\n\r\na`,
+  )
+  await eventually(() => asked > 0)
+  if (isRevoked) [now, list] = [3_000, []]
+  program.socket.write('b')
+  expect(await program.status()).toBe(status)
 })
 
 const wrongKey = appKeyText({ ...newAppKey(), id: key.id })
