@@ -1,4 +1,3 @@
-import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import type { ServerReadableStream, ServerWritableStream } from '@grpc/grpc-js'
 import { work } from '../edge/work-debts.ts'
@@ -56,10 +55,18 @@ type Pays = NonNullable<SentFile['pays']>
 /** A client hardly reads or sends anything. */
 export class TooSlow extends Error {}
 
+export interface Flow {
+  readonly bytesRead: number
+  readonly bytesWritten: number
+}
+
 /** Whoever makes a call. */
 export interface Caller {
   readonly address: string
-  readonly socket: Socket
+  /** Its connection is a proxy's, so the bytes that flow there say nothing of this client. */
+  readonly isShared: boolean
+  /** What shows that the client sends or reads. A shared connection gives the bytes of the call, and none that are written. */
+  readonly flow: Flow
   /** Says that it is a user. Until then the call is bounded as that of a stranger. */
   proven(): void
   /** Ends the call at once, and drops what waits for it. Its connection goes with it, unless that is a proxy's. */
@@ -84,7 +91,7 @@ export class FileCalls {
     caller: Caller,
   ): Promise<FileAnswer> {
     const { address } = caller
-    const parts = this.#parts(call, caller.socket)
+    const parts = this.#parts(call, caller.flow)
     const { value: first } = await parts.next()
     const { id = '', auth, meta } = first ?? {}
     const who = await this.#who(auth, caller)
@@ -155,9 +162,11 @@ export class FileCalls {
     if (known === found.etag) return yield { id, code: 304, text: 'not modified', meta }
     if (found.size === 0) yield { id, ...ok, meta }
     const { pays } = this.#deps.fileBill(caller.address, who.uid)
+    // Node does not tell how much of one write a call has taken. So there each must leave within a window.
+    const piece = caller.isShared ? leastBytes : pieceBytes
     for await (const chunk of found.chunks(pays)) {
-      for (let at = 0; at < chunk.length; at += pieceBytes) {
-        yield { id, ...ok, meta, content: chunk.subarray(at, at + pieceBytes) }
+      for (let at = 0; at < chunk.length; at += piece) {
+        yield { id, ...ok, meta, content: chunk.subarray(at, at + piece) }
       }
     }
   }
@@ -176,12 +185,12 @@ export class FileCalls {
   /** What the client sends. Throws if it has broken off, or hardly sends anything. */
   async *#parts(
     call: ServerReadableStream<UploadPart, FileAnswer>,
-    socket: Socket,
+    flow: Flow,
   ): AsyncGenerator<UploadPart, undefined> {
     const parts = call[Symbol.asyncIterator]() as AsyncIterator<UploadPart>
     for (;;) {
       const next = parts.next()
-      const { done, value } = await this.#whileBytesFlow(next, () => socket.bytesRead, call)
+      const { done, value } = await this.#whileBytesFlow(next, () => flow.bytesRead, call)
       if (done === true) return undefined
       yield value
     }
@@ -190,7 +199,7 @@ export class FileCalls {
   async #written(
     call: ServerWritableStream<DownloadRequest, FileAnswer>,
     answer: FileAnswer,
-    { socket, cut }: Caller,
+    { flow, cut }: Caller,
   ): Promise<void> {
     const left = new Promise<void>((resolve) => {
       call.once('cancelled', resolve)
@@ -199,7 +208,7 @@ export class FileCalls {
         resolve()
       })
     })
-    await this.#whileBytesFlow(left, () => socket.bytesWritten, { destroy: cut })
+    await this.#whileBytesFlow(left, () => flow.bytesWritten, { destroy: cut })
   }
 
   async #whileBytesFlow<T>(

@@ -34,7 +34,7 @@ import {
 import { fieldCheck } from './field-count.ts'
 import type { Fields } from './fields.ts'
 import { FileCalls, TooSlow } from './file-calls.ts'
-import type { Caller, DownloadRequest, FileAnswer, UploadPart } from './file-calls.ts'
+import type { Caller, DownloadRequest, FileAnswer, Flow, UploadPart } from './file-calls.ts'
 import { FrameMeter, lookMs } from './frame-meter.ts'
 import { maxPongMs, pingMs, watchLife } from './signs-of-life.ts'
 import type { GrpcOptions } from './grpc-protocol.ts'
@@ -65,8 +65,8 @@ export class GrpcServer implements ConnectionServer {
   readonly #streams = new Set<GrpcStream>()
   /** Open connections, by their ends. */
   readonly #connections = new Map<string, FrameMeter>()
-  /** The connection and the stream of a call, by its headers. Handlers are told only one end of the connection. */
-  readonly #placeOf = new WeakMap<Metadata, { meter: FrameMeter; stream: Http2Stream }>()
+  /** The connection, the stream and the bytes of a call, by its headers. Handlers are told only one end of the connection. */
+  readonly #placeOf = new WeakMap<Metadata, { meter: FrameMeter; stream: Http2Stream; own: Flow }>()
   #stopLooks: Cancel = () => {}
   #rpc: RpcServer | null = null
   #injector: ConnectionInjector | null = null
@@ -184,11 +184,15 @@ export class GrpcServer implements ConnectionServer {
     ignoreDeadline(call)
     keepPartsJoined(call)
     const meter = this.#connections.get(socketName(call.getConnectionInfo()))
-    const stream = streamOf(call).on('data', ({ length }: Buffer) => meter?.delivered(length))
+    const own = { bytesRead: 0, bytesWritten: 0 }
+    const stream = streamOf(call).on('data', ({ length }: Buffer) => {
+      own.bytesRead += length
+      meter?.delivered(length)
+    })
     // A file pays only for the parts that it takes.
     if (isFile) stream.once('close', () => meter?.add(queuedMessages(call) * work.request))
     const addressOf = (metadata: Metadata): string => {
-      if (meter !== undefined) this.#placeOf.set(metadata, { meter, stream })
+      if (meter !== undefined) this.#placeOf.set(metadata, { meter, stream, own })
       return this.#callerOf({ metadata })?.address ?? ''
     }
     return isFile ? this.#gate.ofFile(call, addressOf) : this.#gate.ofSession(call, addressOf)
@@ -238,7 +242,7 @@ export class GrpcServer implements ConnectionServer {
     this.#sendNextElsewhere()
     const place = this.#placeOf.get(call.metadata)
     if (place === undefined || place.meter.socket.destroyed) return null
-    const { meter, stream } = place
+    const { meter, stream, own } = place
     const { socket } = meter
     const headers = call.metadata.getMap() as Readonly<Record<string, string>>
     const address = this.#deps.addressOf({ socket, headers })
@@ -246,16 +250,17 @@ export class GrpcServer implements ConnectionServer {
       meter.admitted()
       this.#gate.proven(call.metadata)
     }
+    const isShared = this.#deps.isShared(socket)
     // A client that does not read its socket would not take a reset either. A proxy does, and has other clients.
-    const cut = (): void => void (this.#deps.isShared(socket) ? stream : socket).destroy()
-    return { socket, address, proven, cut }
+    const cut = (): void => void (isShared ? stream : socket).destroy()
+    return { address, isShared, flow: isShared ? own : socket, proven, cut }
   }
 
   #called(call: ServerDuplexStream<Buffer, Buffer>, messages: NodeMessages): void {
     const deps = this.#deps
     const caller = this.#callerOf(call)
     if (caller === null) return void call.destroy()
-    const { socket, address, cut } = caller
+    const { address, isShared, cut } = caller
     const refused = deps.admits(address)
     if (refused !== null) {
       return finishCall(call, grpcStatus.unavailable, refused === 429 ? tooMany : noPlace)
@@ -279,7 +284,6 @@ export class GrpcServer implements ConnectionServer {
       stream.gone()
     })
     call.on('data', ({ length }: Buffer) => this.#gate.taken(call.metadata, length))
-    const isShared = deps.isShared(socket)
     stream.open((ms) => {
       meter?.add(ms)
       if (isShared) stream.pays(ms, deps.metering.debts) // the connection of a proxy never waits

@@ -6,12 +6,13 @@ import { GrpcServer } from '../../src/grpc/grpc-server.ts'
 import { MemoryShare } from '../../src/limits.ts'
 import { silentLogger } from '../../src/ports.ts'
 import type { ConnectionServerDeps, SessionConnection } from '../../src/session/client-protocol.ts'
+import type { SentFile } from '../../src/session/sent-file.ts'
 import { TurnFlusher } from '../../src/session/turn-flusher.ts'
 import { UntakenFrames } from '../../src/session/untaken-frames.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually } from '../session/edge-fixture.ts'
 import { SlowReads } from '../session/slow-reads.ts'
-import { definition, noFiles } from './stock-client.ts'
+import { definition } from './stock-client.ts'
 
 /** A trusted proxy brings the calls of many clients in one connection. None of them may hurt the others (P10). */
 let server: GrpcServer
@@ -65,7 +66,9 @@ beforeEach(async () => {
     },
   } as unknown as ConnectionServerDeps
   const found = { size: 1e6, type: '', etag: 'e', chunks: () => [Buffer.alloc(1e6)] }
-  const files = { ...noFiles, downloads: { find: async () => found as never } }
+  const takeFor = (_: unknown, { body }: SentFile) =>
+    new Promise<never>((done) => body.resume().once('close', () => done('malformed' as never)))
+  const files = { uploads: { takeFor }, downloads: { find: async () => found as never } }
   const listen = ['127.0.0.1:0']
   server = new GrpcServer({ listen, definition, maxMessageBytes: 16_384, files }, deps)
   const [port] = await server.listen()
@@ -87,6 +90,8 @@ function framed(bytes: Buffer): Buffer {
 
 /** `{hi}`. */
 const hi = Buffer.from([0x0a, 0])
+/** With a field that nobody knows, of 10,000 bytes. */
+const padded = Buffer.concat([hi, Buffer.from([0xfa, 0x01, 0x90, 0x4e]), Buffer.alloc(10_000)])
 
 /** Its client reads nothing. */
 function call(method: string): ClientHttp2Stream {
@@ -101,9 +106,9 @@ async function sessionCall(): Promise<ClientHttp2Stream> {
 }
 
 /** Whether a request on this call still comes through. */
-async function isHeard(stream: ClientHttp2Stream): Promise<boolean> {
+async function isHeard(stream: ClientHttp2Stream, request = hi): Promise<boolean> {
   const count = heard.length
-  if (!stream.destroyed) stream.write(framed(hi))
+  if (!stream.destroyed) stream.write(framed(request))
   await eventually(() => heard.length > count || stream.destroyed)
   return heard.length > count
 }
@@ -136,10 +141,42 @@ test('so does one that takes nothing of a file', async () => {
   expect(await isHeard(other)).toBe(true)
 })
 
+test.for(['LargeFileServe', 'LargeFileReceive'])(
+  'a call of %s that stands still ends, however much the others move',
+  async (method) => {
+    const other = (await sessionCall()).resume()
+    const stream = call(method)
+    stream.write(framed(Buffer.from('\x12\x06\x0a\x01t\x12\x01y')))
+    if (method === 'LargeFileServe') stream.end()
+    await eventually(() => downloads > 0)
+    for (let step = 0; step < 10 && downloads > 0; step++) {
+      sessions[0]!.push(Buffer.alloc(30_000))
+      time.advance(0)
+      await once(other, 'data')
+      for (let n = 0; n < 3; n++) expect(await isHeard(other, padded)).toBe(true)
+      time.advance(30_000)
+    }
+    await eventually(() => downloads === 0)
+    expect(await isHeard(other)).toBe(true)
+  },
+)
+
+test('an upload that keeps the least pace stays, also within one part', async () => {
+  const other = await sessionCall()
+  const stream = call('LargeFileReceive')
+  stream.write(framed(Buffer.from('\x12\x06\x0a\x01t\x12\x01y')))
+  await eventually(() => downloads > 0)
+  stream.write(framed(Buffer.alloc(1e6)).subarray(0, 5))
+  for (let step = 0; step < 10; step++) {
+    await new Promise((written) => stream.write(Buffer.alloc(30_000), written))
+    expect(await isHeard(other)).toBe(true)
+    time.advance(30_000)
+  }
+  expect([await isHeard(other), downloads]).toEqual([true, 1])
+})
+
 test('who sends much that is no request pays for it, and only their call waits', async () => {
   const [other, wasting] = [await sessionCall(), await sessionCall()]
-  // A field that nobody knows, of 10,000 bytes.
-  const padded = Buffer.concat([hi, Buffer.from([0xfa, 0x01, 0x90, 0x4e]), Buffer.alloc(10_000)])
   reads.owe()
   wasting.write(Buffer.concat([framed(padded), framed(hi)]))
   await eventually(() => heard.length > 0)

@@ -36,11 +36,11 @@ test('an upload is judged only after a whole window, though periodic timers begi
   const time = new VirtualTime()
   time.every = (_ms, task) => time.after(1, task)
   const call = new PassThrough({ objectMode: true })
-  const caller = { address: 'here', socket: { bytesRead: 0 } }
+  const caller = { address: 'here', flow: { bytesRead: 0 } }
   const files = new FileCalls({} as never, { timers: time } as never)
   const received = files.receive(call as never, caller as never)
   time.advance(119_999)
-  caller.socket.bytesRead = 64 * 1024
+  caller.flow.bytesRead = 64 * 1024
   time.advance(120_000)
   expect(call.destroyed).toBe(false)
   time.advance(1)
