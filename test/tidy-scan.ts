@@ -53,7 +53,7 @@ export const floors: Readonly<Record<string, readonly string[]>> = {
     'session',
     'config',
   ],
-  providers: ['ids', 'types:chat', 'session', 'config', 'hooks'],
+  providers: ['ids', 'types:chat', 'edge', 'session', 'config', 'hooks'],
   import: ['ids', 'chat', 'tcp', 'config'],
   backup: ['ids', 'types:raft', 'chat', 'wire', 'store', 'partition', 'files'],
   api: ['ids', 'chat', 'wire', 'edge', 'session'],
