@@ -113,9 +113,10 @@ test('a crowd of logins takes one lookup and 256 connections', async () => {
 
 /** Answers only what has `word` in it. Other requests stay open, as at a system that is slow to refuse. */
 async function answeringOnly(word: string, answer: () => object) {
-  const seen = { open: 0 }
+  const seen = { open: 0, heard: 0 }
   const url = await serving((request, response) => {
     void text(request).then((said) => {
+      if (said.includes(word)) seen.heard++
       if (said.includes(word) || request.method === 'GET') padded(answer, 0)(request, response)
       else seen.open++
     })
@@ -127,11 +128,10 @@ test('one address cannot take all connections to the login service', async () =>
   const { url, seen } = await answeringOnly('192.0.2.8', () => ({ err: 'failed' }))
   const logins = new RestLogins({ url }, realClock, silentLogger)
   const secret = Buffer.from('a')
-  const flood = Array.from({ length: 300 }, () => logins.check(secret, '192.0.2.7'))
-  await expect.poll(() => seen.open).toBeGreaterThan(100)
-  expect(await Promise.race([logins.check(secret, '192.0.2.8'), ...flood])).toMatchObject({
-    error: 'auth-failed',
-  })
+  for (let n = 0; n < 300; n++) void logins.check(secret, '192.0.2.7')
+  await expect.poll(() => seen.open, { timeout: 9_000 }).toBeGreaterThan(100)
+  expect(await logins.check(secret, '192.0.2.8')).toMatchObject({ error: 'auth-failed' })
+  expect(seen.open).toBeLessThan(200)
 })
 
 test('nor those to a system with OpenID Connect, by logins that it has never begun', async () => {
@@ -144,16 +144,17 @@ test('nor those to a system with OpenID Connect, by logins that it has never beg
     { clock: realClock, logger: silentLogger, admit: async () => ({}) },
   )
   const begun = Buffer.from('{"state":"s","verifier":"v","nonce":"n"}').toString('base64url')
-  const comeBack = async (address: string, code: string): Promise<string> => {
+  const comeBack = async (address: string, code: string): Promise<void> => {
     const request = {
       url: `/?state=s&code=${code}`,
       headers: { cookie: `flotilla-openid=${begun}` },
     }
     const response = { writeHead: () => ({ end() {} }) }
     await routes[1]!.handle({ request, response, address } as unknown as HttpCall)
-    return code
   }
-  const flood = Array.from({ length: 300 }, () => comeBack('192.0.2.7', 'made-up'))
+  for (let n = 0; n < 300; n++) void comeBack('192.0.2.7', 'made-up')
   await expect.poll(() => seen.open, { timeout: 9_000 }).toBeGreaterThan(100)
-  expect(await Promise.race([comeBack('192.0.2.8', 'honest'), ...flood])).toBe('honest')
+  await comeBack('192.0.2.8', 'honest')
+  expect(seen.open).toBeLessThan(200)
+  expect(seen.heard).toBe(1)
 })
