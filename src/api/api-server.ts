@@ -20,7 +20,7 @@ import { requestValues, withKeptNumbers } from '../wire/exact-numbers.ts'
 import { measure } from '../wire/json-text.ts'
 import { ApiConnections, sendLongAnswers } from './api-connections.ts'
 import type { ApiConnectionsDeps } from './api-connections.ts'
-import { AppAccess } from './app-access.ts'
+import { AppAccess, demandScope } from './app-access.ts'
 import { CallRunner } from './call-runner.ts'
 import type { AdmittedCall } from './call-runner.ts'
 import { descriptionOperations } from './description-operations.ts'
@@ -173,8 +173,11 @@ export class ApiServer {
     if (!this.#deps.ready()) throw new Problem('draining')
     const known = (): void => this.#meters.stop(request.socket)
     let app = keys.get(request)
-    if (app !== undefined && !admittedEarly.has(request)) return app
-    if (app !== undefined) await this.#access.confirm(app)
+    if (app !== undefined) {
+      demandScope(app, scope) // it may be another than before
+      if (!admittedEarly.has(request)) return app
+      await this.#access.confirm(app)
+    }
     app ??= await this.#access.admit(request.headers.authorization, scope, known)
     if (app.as !== undefined) await this.#deps.api.accounts.acting(app, undefined)
     keys.set(request, app)

@@ -44,12 +44,7 @@ export class AppAccess {
     const key = await this.#find(said.id)
     if (key === undefined || !isAppSecret(said.secret, key.hash)) throw noKey()
     known?.()
-    if (!key.scopes.includes(scope)) {
-      throw new Problem(
-        'denied',
-        `the key lacks the scope "${scope}"; it has ${key.scopes.join(', ')}`,
-      )
-    }
+    demandScope(key, scope)
     this.#take(key)
     return key
   }
@@ -98,6 +93,12 @@ export class AppAccess {
 /** `authorization`: the header. Null: it has no app key. */
 export function appKeyIn(authorization: string | undefined): ReturnType<typeof parseAppKey> {
   return parseAppKey(/^Bearer +(\S+)$/i.exec(authorization ?? '')?.[1] ?? '')
+}
+
+/** Throws a Problem if the key is too weak. */
+export function demandScope({ scopes }: AppKey, scope: AppScope): void {
+  if (scopes.includes(scope)) return
+  throw new Problem('denied', `the key lacks the scope "${scope}"; it has ${scopes.join(', ')}`)
 }
 
 function noKey(): Problem {

@@ -277,6 +277,16 @@ test.for([
   expect(await program.status()).toBe(status)
 })
 
+test('a call that asks for a second scope needs that, too: the top groups of goim', async () => {
+  const { server, port } = await apiWith(pushApi({} as never))
+  onTestFinished(() => server.close())
+  const answer = await fetch(`http://127.0.0.1:${port}/goim/online/top?type=grp&limit=5`, {
+    headers: { authorization: `Bearer ${appKeyText(key)}` },
+  })
+  expect(await answer.text()).toContain('lacks the scope')
+  expect(answer.status).toBe(403)
+})
+
 const wrongKey = appKeyText({ ...newAppKey(), id: key.id })
 
 /** `/call` needs the scope `read`. Each connection is held with its first bill. */
