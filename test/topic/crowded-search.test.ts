@@ -29,16 +29,17 @@ async function search(client: Client, text: string): Promise<any[]> {
   return code === 204 ? [] : sub
 }
 
-test('one large card hides nobody who stands behind it', async () => {
+test.each(['benny', 'travel'])('one large card hides nobody who is found by %s', async (text) => {
   const { world, a, c } = await people()
   const group = grpTopic(9, 1)
   const desc = { public: { fn: 'Large', note: 'x'.repeat(512 * 1024 - 100) } }
-  await c.sub(group, { create: 'grp', desc, tags: ['travel'] })
+  await c.sub(group, { create: 'grp', desc, tags: ['alias:benny', 'benny', 'travel'] })
   await world.settle()
-  expect((await search(a, 'travel')).map((row) => [row.topic, row.public.fn])).toEqual([
-    [group, 'Large'],
-    [ben, 'benny'],
-  ])
+  const large = [group, 'Large']
+  const small = [ben, 'benny']
+  expect((await search(a, text)).map((row) => [row.topic, row.public.fn])).toEqual(
+    text === 'benny' ? [small, large] : [large, small], // a login ranks before an alias
+  )
 })
 
 test('nobody is found by a tag that they have given up, though the index has not heard of that', async () => {
