@@ -21,13 +21,17 @@ export function withNameOnly<Row extends ShownColumns>(row: Row): Row {
   return { ...row, public: { fn } }
 }
 
+/** A copy of the first so many UTF-16 units, without half a character at its end. */
+export function ownStart(text: string, units: number): string {
+  return ownJson(text.slice(0, units).replace(/\p{Surrogate}$/u, ''))
+}
+
 /** As much of a `public` as other protocols show of many at once. What is missing is empty. */
 export function nameAndLinkOf(shown: Json | undefined): { fn: string; photo: { ref: string } } {
   const { fn, photo } = isObject(shown) ? shown : {}
   const ref = isObject(photo) ? photo['ref'] : undefined
-  const name = typeof fn === 'string' ? fn.slice(0, maxNameUnits) : ''
   return {
-    fn: ownJson(name.replace(/\p{Surrogate}$/u, '')),
+    fn: typeof fn === 'string' ? ownStart(fn, maxNameUnits) : '',
     photo: { ref: typeof ref === 'string' && ref.length <= maxLinkUnits ? ref : '' },
   }
 }

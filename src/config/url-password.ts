@@ -5,10 +5,15 @@ export function shownUrl(text: string): string {
   return text.replace(/^(\w+:\/\/)?.*@/s, '$1[redacted]@')
 }
 
+/** True if the address holds a name or a password. */
+export function hasLogin({ username, password }: URL): boolean {
+  return username !== '' || password !== ''
+}
+
 /** `text` must be a URL. */
 export function withoutPassword(text: string): string {
   const url = new URL(text)
-  if (url.username === '' && url.password === '') return text
+  if (!hasLogin(url)) return text
   url.username = ''
   url.password = ''
   return url.href

@@ -27,9 +27,7 @@ export class KimAccounts {
   async nameOf(uid: UserId): Promise<string> {
     const known = this.#names.get(uid)
     if (known !== undefined) return known
-    const asked = this.#underWay.get(uid) ?? this.#ask(uid)
-    this.#underWay.set(uid, asked)
-    return asked
+    return this.#underWay.getOrInsertComputed(uid, () => this.#ask(uid))
   }
 
   async #ask(uid: UserId): Promise<string> {

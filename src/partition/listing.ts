@@ -14,6 +14,7 @@ import { maxErased } from '../chat/erasing.ts'
 import { decodeManifest, isFilePublic } from '../chat/file-manifest.ts'
 import { isObject } from '../chat/json-merge.ts'
 import { fromJsonRow, ifReadable, numberFromKey } from '../chat/row-bytes.ts'
+import { ownStart } from '../chat/short-card.ts'
 import { tables } from '../chat/tables.ts'
 import { decodeDescription, decodeHead, selfKeys } from '../chat/topic-rows.ts'
 import type { Account } from '../chat/user-record.ts'
@@ -22,7 +23,6 @@ import { topicFromKey } from '../ids/topic-key.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { ownJson } from '../limits.ts'
 import type { PartitionRows } from './partition-rows.ts'
 import {
   accountRange,
@@ -198,8 +198,7 @@ const maxNameLength = 256
 /** What a user or group is called, in the form that the apps use (protocol.md 9.4). */
 function nameIn(shown: Json | undefined): string {
   const name = isObject(shown) ? shown['fn'] : undefined
-  if (typeof name !== 'string') return ''
-  return ownJson(name.slice(0, maxNameLength).replace(/\p{Surrogate}$/u, ''))
+  return typeof name === 'string' ? ownStart(name, maxNameLength) : ''
 }
 
 /** A page of the audit log `name`, which has `count` entries. Newest first. */

@@ -1,4 +1,5 @@
 import type { Device } from '../chat/devices.ts'
+import { hasLogin } from '../config/url-password.ts'
 import { timeText } from '../edge/times.ts'
 import type { Topics } from '../edge/topics.ts'
 import { Unanswered } from '../edge/topics.ts'
@@ -10,7 +11,6 @@ import { claimDevice, despiteClocks } from '../session/devices.ts'
 import type { HttpCall, HttpRoute } from '../session/http-route.ts'
 import { readMessageBody } from '../session/message-body.ts'
 import { isRefusal } from '../session/refusal.ts'
-import { hasLogin } from './web-push.ts'
 import { isIP } from 'node:net'
 
 const maxBodyBytes = 8 * 1024

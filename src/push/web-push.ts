@@ -1,5 +1,6 @@
 import { createHash, ECDH } from 'node:crypto'
 import type { Device } from '../chat/devices.ts'
+import { hasLogin } from '../config/url-password.ts'
 import { lruCache } from '../edge/lru-cache.ts'
 import { HttpSender } from '../hooks/http-sender.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -48,6 +49,7 @@ export class WebPush implements PushWay {
   }
 
   async send(uid: UserId, { id: endpoint, keys }: Device, notice: Notice): Promise<Sent> {
+    // No push service gives out an address with a login. With some a request fails before it leaves, which would pause that service for all.
     if (keys === undefined || !isKey(keys.p256dh) || hasLogin(new URL(endpoint)))
       return { kind: 'gone' }
     const { generateRequestDetails, getVapidHeaders } = await this.#library
@@ -91,9 +93,4 @@ function isKey(p256dh: string): boolean {
   } catch {
     return false
   }
-}
-
-/** No push service gives out such an address. With some of them a request fails before it leaves, which would pause that service for all. */
-export function hasLogin({ username, password }: URL): boolean {
-  return username !== '' || password !== ''
 }

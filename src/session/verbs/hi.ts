@@ -1,4 +1,4 @@
-import { ownJson } from '../../limits.ts'
+import { ownStart } from '../../chat/short-card.ts'
 import { clientProtocol } from '../../wire/versions.ts'
 import { maxTagLength, minTagLength, oldestVersion } from '../session-options.ts'
 import { iceServers } from '../ice-servers.ts'
@@ -83,7 +83,7 @@ function greet(session: Session, body: HiBody, heartbeatS: number | null): Refus
 
 /** The beginning, in whole characters. */
 function cut(said: string, most: number): string {
-  return said.length <= most ? said : ownJson(said.slice(0, most).replace(/\p{Surrogate}$/u, ''))
+  return said.length <= most ? said : ownStart(said, most)
 }
 
 /** Grants the heartbeat that the client asks for, within bounds. Polls are signs of life anyway. */
