@@ -75,13 +75,13 @@ export async function publishAs(
     return await actAs(topics, user, id, topic, command)
   } catch (error) {
     if (!['p2p', 'slf'].includes(kindOf(topic)) || !isClosed(error)) throw error
-    // A `{sub}` would lift the sender's own block.
+    // This gives the caller a reason. And owners up to 0.4.8 know no `keepsBlock`: there a `{sub}` lifts the sender's own block.
     const hasBlocked = await topics.ask(topic, { kind: 'blocks', uid: user.uid })
     if (hasBlocked === undefined) throw new Problem('no-owner')
     if (hasBlocked === true)
       throw new Problem('denied', `${user.uid} has blocked this chat, or banned the other user`)
     // The chat has not begun yet, or the sender has left it.
-    await actAs(topics, user, id, topic, { kind: 'sub' })
+    await actAs(topics, user, id, topic, { kind: 'sub', keepsBlock: true })
     return actAs(topics, user, id, topic, command)
   }
 }

@@ -182,6 +182,8 @@ export interface SubCommand extends Ordered {
    * invitation. Owners up to 0.3.4 know only `again`; those up to 0.3.15 do accept.
    */
   readonly attachOnly?: boolean
+  /** A program begins a chat in the user's name. That is refused if the user has blocked the other one. Owners up to 0.4.8 ignore it. */
+  readonly keepsBlock?: true
   /**
    * The unique tags (`alias:…`) among `tags` that this topic holds, because the edge has claimed
    * them (Outcome.claims).

@@ -12,7 +12,7 @@ import { changeOwnMode } from './own-mode.ts'
 import { acs, ok, replies, unreadableRights } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 import { joinGroup } from './sub-group.ts'
-import { beginP2p } from './sub-p2p.ts'
+import { beginP2p, hasBlockedPeer } from './sub-p2p.ts'
 import { listed } from './turn.ts'
 import type { Turn } from './turn.ts'
 
@@ -95,6 +95,7 @@ function visited({ s, actor, env }: Turn, name: string): Found | CtrlPart {
 
 function inP2p(t: Turn, command: SubCommand): Found | CtrlPart | 'asks' {
   const { s, actor } = t
+  if (command.keepsBlock === true && hasBlockedPeer(s, actor.uid)) return replies.denied
   const before = s.live ? s.members.subscribed(actor.uid) : undefined
   const begun = command.attachOnly === true ? undefined : beginP2p(t, command)
   if (begun === 'asks') return begun
