@@ -128,7 +128,7 @@ export class Pacer {
     })
   }
 
-  /** `unused`: no request was made, so nothing is known about the receiver. `retryAfterMs`: it asks for such a pause. */
+  /** `unused`: no request was made, or it says nothing about the receiver. `retryAfterMs`: it asks for such a pause. */
   leave(
     kind: Try,
     outcome: 'accepted' | 'refused' | 'failed' | 'unused',

@@ -2,12 +2,13 @@ import type { Device } from '../chat/devices.ts'
 import { lruCache } from '../edge/lru-cache.ts'
 import { asError } from '../errors.ts'
 import { PrivateAddress } from '../hooks/http-sender.ts'
-import { maxRetryAfterMs, Pacer } from '../hooks/pacer.ts'
+import { Pacer } from '../hooks/pacer.ts'
 import type { Try } from '../hooks/pacer.ts'
 import { FairPlaces } from '../edge/fair-places.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Errand } from '../partition/receiver.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
+import { Failures } from './failures.ts'
 import { noDelivery } from './from-memory.ts'
 import { isSilent } from './notice.ts'
 import type { Notice } from './notice.ts'
@@ -18,8 +19,6 @@ import type { PushWay, Sent } from './push-way.ts'
 const atOnce = 16
 /** Push services whose state is known. Above: that of the one unused for longest is forgotten. */
 const maxServers = 1_024
-/** Devices that are known to fail. Above: the one that failed longest ago is forgotten. */
-const maxFailing = 4_096
 /** Notices on their way or waiting for another attempt. Above: one that fails is given up. As many more may be parked. */
 const maxOpen = 20_000
 /** Pause before a notice is tried again, ms; it doubles up to the second. */
@@ -64,14 +63,6 @@ interface OpenNotice {
   isParked: boolean
 }
 
-/** A device whose last attempt has failed. */
-interface Failing {
-  /** In a row. */
-  readonly failures: number
-  /** Its push service has asked for a pause until then, monotonic ms. That holds up no other device. */
-  readonly restsUntil: number
-}
-
 export interface DeviceSenderDeps {
   readonly clock: Clock
   readonly timers: Timers
@@ -98,8 +89,8 @@ export class DeviceSender {
   readonly #places: FairPlaces
   /** Who is next to take places, by user, server and kind of try. */
   readonly #turns = new Map<string, FairPlaces>()
-  /** By device. New notices for them count as retries. */
-  readonly #failing = lruCache<string, Failing>(maxFailing)
+  /** Notices for a device that fails count as retries. */
+  readonly #failures: Failures
   /** The latest notice on its way, by user, device and topic. */
   readonly #latest = new Map<string, OpenNotice>()
   /** Attempts under way, likewise. There is one at a time, or a notice could overtake a later one. */
@@ -116,6 +107,7 @@ export class DeviceSender {
   constructor(deps: DeviceSenderDeps) {
     this.#deps = deps
     const { metrics } = deps
+    this.#failures = new Failures(deps.clock)
     this.#places = new FairPlaces(
       anyServerAttempts,
       metrics.gauge('push_attempts_waiting', 'Notices by Web Push that wait for a connection'),
@@ -170,8 +162,7 @@ export class DeviceSender {
   isStuck(device: Device): boolean {
     const way = this.#deps.ways.find((it) => it.takes(device))
     if (way === undefined) return false
-    const isFailing = this.#failing.get(device.id) !== undefined
-    return isFailing || this.#pacerOf(way, device).stuckMs >= downMs
+    return this.#failures.ofDevice(device) > 0 || this.#pacerOf(way, device).stuckMs >= downMs
   }
 
   close(): void {
@@ -194,19 +185,20 @@ export class DeviceSender {
     let pauseMs: number = retryMs[0]
     while (this.#isWanted(open)) {
       await this.#attempts.get(line)
-      const failures = this.#failing.get(device.id)?.failures ?? Number(hasFailed)
-      const kind = failures > 0 ? 'retry' : 'first'
+      const ofDevice = this.#failures.ofDevice(device)
+      const kind = ofDevice > 0 || hasFailed ? 'retry' : 'first'
+      const failures = Math.max(1, ofDevice, this.#failures.ofUser(uid, way.serverOf(device)))
       const enter = (): Promise<boolean> => pacer.enter(kind, signal, failures, open.notice.topic)
       if (!(await (places === null ? enter() : this.#enterBoth(open, pacer, kind, enter)))) break
       const leave = (): void => {
         pacer.leave(kind, 'unused')
         places?.leave(uid)
       }
-      // Only now: the pause may have begun with another notice, while this one waited for its place.
-      const restMs = (this.#failing.get(device.id)?.restsUntil ?? 0) - this.#deps.clock.monotonic()
-      if (restMs > 0) {
+      // Only now: the device may have failed with another notice, while this one waited for its place.
+      const restMs = this.#failures.restMs(device)
+      if (restMs > 0 || (kind === 'first' && this.#failures.ofDevice(device) > 0)) {
         leave()
-        await pacer.rest(restMs, signal)
+        if (restMs > 0) await pacer.rest(restMs, signal)
         continue
       }
       const isOld = hasFailed || this.#deps.clock.monotonic() - open.knownAt >= freshMs
@@ -327,20 +319,20 @@ export class DeviceSender {
       const isForbidden = error instanceof PrivateAddress
       sent = isForbidden ? { kind: 'refused', why } : { kind: 'failed', why, retryAfterMs: null }
     }
-    if (sent.kind === 'failed') this.#noteFailure(device, sent.retryAfterMs ?? 0)
-    else this.#failing.delete(device.id)
-    if (sent.kind === 'failed') pacer.leave(kind, 'failed')
-    else pacer.leave(kind, sent.kind === 'sent' ? 'accepted' : 'refused')
+    if (sent.kind === 'failed') {
+      const server = way.serverOf(device)
+      // It takes several users to show that a service is down. Otherwise one could pause it for all.
+      const isNoNews = kind === 'first' && this.#failures.ofUser(uid, server) > 0
+      this.#failures.add(uid, server, device, sent.retryAfterMs ?? 0)
+      pacer.leave(kind, isNoNews ? 'unused' : 'failed')
+    } else {
+      this.#failures.forget(device)
+      pacer.leave(kind, sent.kind === 'sent' ? 'accepted' : 'refused')
+    }
     if (!this.#isClosed && (sent.kind === 'failed' || sent.kind === 'refused')) {
       this.#deps.logger.warn({ way: way.name, why: sent.why }, 'a notice was not taken')
     }
     return sent
-  }
-
-  #noteFailure({ id }: Device, retryAfterMs: number): void {
-    const { failures = 0, restsUntil = 0 } = this.#failing.get(id) ?? {}
-    const asked = this.#deps.clock.monotonic() + Math.min(maxRetryAfterMs, retryAfterMs)
-    this.#failing.set(id, { failures: failures + 1, restsUntil: Math.max(restsUntil, asked) })
   }
 
   #pacerOf(way: PushWay, device: Device): Pacer {

@@ -10,6 +10,7 @@ import { seeded, VirtualTime } from '../group/virtual-time.ts'
 export function virtualWay(
   answer: (id: string) => { isTaken: boolean; ms: number; retryAfterMs?: number },
   hasDevices = (_user: string) => true,
+  isAnyServer = true,
 ) {
   const time = new VirtualTime()
   /** Of the last notice that was taken, by device. */
@@ -17,7 +18,7 @@ export function virtualWay(
   const seen = { tried: [] as string[], taken: [] as string[], latestSeq, open: 0, mostOpen: 0 }
   const way: PushWay = {
     name: 'web',
-    isAnyServer: true,
+    isAnyServer,
     takes: () => true,
     serverOf: ({ id }) => id.split('/')[0]!,
     send: async (_user, { id }, { seq }): Promise<Sent> => {
