@@ -180,8 +180,6 @@ export class Hub implements Topics {
     if (command.kind === 'pub') {
       return this.#publishes.publish(from, request, command, attached && attachment, done)
     }
-    if (command.kind === 'note')
-      return this.#requests.command(from, request, command, attached, done)
     this.#publishes.behind(from, request, done, this.#command.bind(this, from, request, done))
   }
 

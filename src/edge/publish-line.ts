@@ -51,6 +51,8 @@ export class PublishLine {
   #producer = ''
   #underWay = 0
   #bans = 0
+  /** Requests other than publishes that wait for these bans. Their session waits with them, so it is one. */
+  #behindBans: ((isSafe: boolean) => void)[] | null = null
   #window: PublishWindow | null = null
   /** A function stands for anything else that must not overtake the publishes. Null if nothing waits. */
   #waiting: (Held | (() => void))[] | null = null
@@ -66,6 +68,10 @@ export class PublishLine {
 
   get hasWaiting(): boolean {
     return this.#waiting !== null
+  }
+
+  get hasBans(): boolean {
+    return this.#bans > 0
   }
 
   /** Null if none limits the publishes of this turn. */
@@ -96,7 +102,17 @@ export class PublishLine {
       this.#bans--
       if (hasFailed) this.#voidFrom(0)
       this.#goOn(0)
+      if (this.hasBans && !hasFailed) return
+      const waiting = this.#behindBans ?? []
+      this.#behindBans = null
+      for (const then of waiting) then(!hasFailed)
     }
+  }
+
+  /** Only if it `hasBans`. Calls `then` when all have had their answers, or with false when one has failed. */
+  behindBans(then: (isSafe: boolean) => void): void {
+    this.#behindBans ??= []
+    this.#behindBans.push(then)
   }
 
   /** The owner had too much to do for a publish that is about to end. Without others under way there is no hole to fear. */

@@ -17,6 +17,8 @@ import { EndedProducers } from './ended-producers.ts'
 import { Numbering } from './numbering.ts'
 import { failedPublishes, OutgoingPublish } from './outgoing-publish.ts'
 import type { OutgoingDeps, SpanSlot } from './outgoing-publish.ts'
+import { maxHeldMs } from './publish-line.ts'
+import type { PublishLine } from './publish-line.ts'
 import { errorMessage, replyMessage } from './render.ts'
 import { Unanswered } from './topics.ts'
 import type { EndCommand, Subscriber, TopicRequest } from './topics.ts'
@@ -93,18 +95,23 @@ export class Publishes {
   }
 
   /**
-   * Calls `then` when the session's publishes to the topic have left, because its next request must not overtake them.
+   * Calls `then` when the session's publishes to the topic have left, because its next request must not overtake them, unless it
+   * is a note. What tells the members something waits for the session's bans first.
    * `until`: the deadline of a request that has waited, monotonic ms.
    */
   behind(
     from: Subscriber,
-    { topic, command }: TopicRequest,
+    request: TopicRequest,
     done: () => void,
     then: (until?: number) => void,
+    until?: number,
   ): void {
+    const { topic, command } = request
     const line = this.#deps.numbering.lineOf(from.sid, topic)
-    if (line?.hasWaiting !== true) return then()
-    const until = this.#deps.clock.monotonic() + limits.requestDeadlineMs
+    if (line?.hasBans === true && tellsMembers(command))
+      return this.#behindBans(line, from, request, done, then)
+    if (line?.hasWaiting !== true || command.kind === 'note') return then(until)
+    until ??= this.#deps.clock.monotonic() + limits.requestDeadlineMs
     // Bans and publishes by turns take a round trip for each pair. Later ones wait in the session, or their time would run out here.
     const goOn = isBan(command, from.uid) ? from.begin?.(true, false) : undefined
     line.behind(() => {
@@ -114,7 +121,30 @@ export class Publishes {
     })
   }
 
-  /** If the request is a ban, the session's later publishes to the topic wait for it. Call the result in place of `done`. */
+  /** The request is a barrier meanwhile, so nothing overtakes it. It is refused when a publish would be. */
+  #behindBans(
+    line: PublishLine,
+    from: Subscriber,
+    request: TopicRequest,
+    done: () => void,
+    then: (until?: number) => void,
+  ): void {
+    const { clock } = this.#deps
+    const since = clock.monotonic()
+    const goOn = from.begin?.(true, false)
+    line.behindBans((isSafe) => {
+      if (isSafe && !from.hasEnded && clock.monotonic() - since <= maxHeldMs) {
+        this.behind(from, request, done, then, since + limits.requestDeadlineMs)
+      } else {
+        if (request.command.kind !== 'note')
+          from.deliver(errorMessage(addressee(from, request), 'queue-full', clock.now()))
+        done()
+      }
+      goOn?.()
+    })
+  }
+
+  /** If the request is a ban, what the session tells the topic later waits for it. Call the result in place of `done`. */
   ahead(from: Subscriber, { topic, command }: TopicRequest, done: () => void): EndCommand {
     if (!isBan(command, from.uid)) return done
     const ended = this.#deps.numbering.of(from, topic)?.line.ban()
@@ -162,6 +192,13 @@ export class Publishes {
   forget(sid: SessionId): void {
     this.#deps.numbering.forget(sid)
   }
+}
+
+/** True if it says something that only members may read. A public description is for all who know the topic's name. */
+function tellsMembers(command: Command): boolean {
+  if (command.kind === 'note') return command.payload !== undefined
+  if (command.kind !== 'set') return command.kind === 'pub'
+  return (command.aux ?? command.react) !== undefined
 }
 
 /** True if somebody else is to get no more messages: they are banned or removed, or lose the right to read. */

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
+import { producerIdAt } from '../../src/ids/producer-id.ts'
 import { limits } from '../../src/limits.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { VirtualEdge } from '../session/virtual-edge.ts'
+import type { VirtualClient } from '../session/virtual-edge.ts'
 import { LateLinks } from './late-links.ts'
 
 type Change = (ben: string, cem: string) => Command
@@ -114,4 +116,70 @@ test('a bot that removes many at once, and says so after each, has nothing refus
   }
   expect(ids.map((id) => bot.answer(id)?.code)).toEqual(members.flatMap(() => [200, 202]))
   expect(members.map((it) => it.data(group).length)).toEqual([...members.keys()])
+})
+
+/** Ann's ban of Ben is held up on its way to node 1, and node 2 takes the group over. */
+async function movedBehindBan() {
+  const { world, clients } = await Scene.make({ nodes: 3, owner: 1, place: () => 3 }, 3)
+  const edge = new VirtualEdge(world, world.node(3))
+  const [ann, ...others] = clients.map(({ uid }, i) => edge.connect(uid, `app${i}`))
+  for (const it of [ann!, ...others]) await it.ask('sub', { topic: group })
+  await ann!.ask('pub', { topic: group, content: 'first' })
+  const late = new LateLinks(world)
+  late.hold(3, 1)
+  ann!.send('set', { topic: group, sub: { user: clients[1]!.uid, mode: 'N' } })
+  await world.settle(10)
+  world.groupOf(group).elect(2)
+  await world.settle(100)
+  /** Whether Ben and Cem are told it, also if they ask. */
+  const know = async (word: string) => {
+    for (const it of others) await it.ask('get', { topic: group, what: 'aux' })
+    return others.map(({ got }) => JSON.stringify(got).includes(word))
+  }
+  return { world, late, ann: ann!, know }
+}
+
+const soon = (now: number) => ({
+  time: new Date(now + 600).toISOString(),
+  producer: producerIdAt('1e0w2mfr5a2q', now),
+})
+const secrets: [string, (ann: VirtualClient, now: number) => string][] = [
+  ['what admins note', (ann) => ann.send('set', { topic: group, aux: { plan: 'hush' } })],
+  [
+    'a note with data',
+    (ann) => ann.send('note', { topic: group, what: 'data', payload: { plan: 'hush' } }),
+  ],
+  [
+    'a message for later',
+    (ann, now) => ann.send('pub', { topic: group, content: 'hush' }, soon(now)),
+  ],
+]
+
+test.for(secrets)('%s waits for a ban while the topic moves', async ([, tell]) => {
+  const { world, late, ann, know } = await movedBehindBan()
+  tell(ann, world.time.now())
+  await world.settle(100)
+  expect(await know('hush')).toEqual([false, false])
+  late.release(3, 1)
+  await world.settle(2_000)
+  expect(await know('hush')).toEqual([false, true])
+})
+
+test.for(secrets)('%s is dropped behind a ban that gets no answer', async ([kind, tell]) => {
+  const { world, ann, know } = await movedBehindBan()
+  const id = tell(ann, world.time.now())
+  await world.settle(limits.requestDeadlineMs)
+  expect(await know('hush')).toEqual([false, false])
+  expect(ann.answer(id)?.code).toBe(kind === 'a note with data' ? undefined : 503)
+  expect(await ann.ask('pub', { topic: group, content: 'next' })).toMatchObject({ code: 202 })
+})
+
+test('what follows a change that waits for a ban stays behind it', async () => {
+  const { world, late, ann } = await movedBehindBan()
+  ann.send('set', { topic: group, aux: { plan: 'hush' } })
+  ann.send('get', { topic: group, what: 'aux' })
+  await world.settle(100)
+  late.release(3, 1)
+  await world.settle(1_000)
+  expect(ann.got.find(({ meta }) => meta?.aux)?.meta.aux).toEqual({ plan: 'hush' })
 })
