@@ -1,17 +1,18 @@
 import { accountFacts } from '../chat/administer.ts'
 import type { AccountFacts, TopicFacts } from '../chat/admin-views.ts'
+import { expiredIn } from '../chat/expiry.ts'
 import { decodeMessage } from '../chat/message-row.ts'
 import { topicFacts } from '../chat/moderate.ts'
 import { ifReadable, numberFromKey } from '../chat/row-bytes.ts'
 import { seenScheduled } from '../chat/scheduled.ts'
 import type { SeenScheduled } from '../chat/scheduled.ts'
-import { isIn, withoutSpans } from '../chat/seq-ranges.ts'
+import { isIn, joinSpans, withoutSpans } from '../chat/seq-ranges.ts'
 import type { Span } from '../chat/seq-ranges.ts'
 import { tables } from '../chat/tables.ts'
 import { TopicState } from '../chat/topic-state.ts'
 import { UserRecord } from '../chat/user-record.ts'
 import { partitionOf } from '../ids/routing-key.ts'
-import { kindOf } from '../ids/topic-name.ts'
+import { kindOf, sysTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -23,7 +24,7 @@ import type { TopicRow } from './row-facts.ts'
 
 /**
  * What a backup has of one topic or user: its description, then its messages in order; of a user the account, and the
- * messages that they wrote in the topics of their list. The same lines as those of `flotilla users export`.
+ * messages that they wrote. The same lines as those of `flotilla users export`.
  */
 export async function* showFromBackup(
   manifest: BackupManifest,
@@ -31,11 +32,15 @@ export async function* showFromBackup(
   name: TopicName,
 ): AsyncGenerator<BackupLine> {
   const uid = parseUserId(name)
-  for await (const line of linesOf(partsOf(manifest, from, new Set([name])))) {
+  const own = [partitionOf(name, manifest.partitions.length)]
+  const parts = partsOf(manifest, from, (it) => it === name, own)
+  for await (const line of linesOf(parts, manifest.at)) {
     yield line
     if (uid === null || line.kind !== 'account') continue
-    const topics = new Set([...line.topics, ...line.leftTopics])
-    for await (const other of linesOf(partsOf(manifest, from, topics))) {
+    const listed = new Set([...line.topics, ...line.leftTopics, sysTopic])
+    // No list knows the open groups that they have visited, and that of a deleted account is empty.
+    const mayHaveWritten = (it: TopicName): boolean => listed.has(it) || kindOf(it) === 'grp'
+    for await (const other of linesOf(partsOf(manifest, from, mayHaveWritten), manifest.at)) {
       const isWritten = other.kind === 'message' || other.kind === 'scheduled'
       // What cannot be read may be theirs.
       if (other.kind === 'unreadable' || (isWritten && other.from === uid)) yield other
@@ -48,7 +53,7 @@ export function exportBackup(
   manifest: BackupManifest,
   from: Repository,
 ): AsyncGenerator<BackupLine> {
-  return linesOf(partsOf(manifest, from, null))
+  return linesOf(partsOf(manifest, from), manifest.at)
 }
 
 export type BackupLine =
@@ -72,7 +77,8 @@ export type BackupLine =
       readonly seq?: number
     }
 
-async function* linesOf(parts: AsyncIterable<Part>): AsyncGenerator<BackupLine> {
+/** `at`: the moment of the backup, ms. */
+async function* linesOf(parts: AsyncIterable<Part>, at: number): AsyncGenerator<BackupLine> {
   /** The topic that was read last. Null: nobody knows which of its messages were deleted, so none is shown. */
   let topic: { readonly name: TopicName; readonly shown: readonly Span[] } | null = null
   for await (const { name, rows, areMessages } of parts) {
@@ -90,16 +96,20 @@ async function* linesOf(parts: AsyncIterable<Part>): AsyncGenerator<BackupLine> 
     }
     if (kindOf(name) === 'fnd') continue
     const state = ifReadable(() => new TopicState(name, rows))
-    topic = state === undefined ? null : { name, shown: shownIn(state) }
+    topic = state === undefined ? null : { name, shown: shownIn(state, at) }
     if (state === undefined) yield { kind: 'unreadable', what: 'topic', name }
     else yield* topicLines(name, state)
   }
 }
 
-/** A restore that is not finished may have written messages beyond the last number, too. */
-function shownIn(state: TopicState): Span[] {
+/**
+ * What members could read at that moment: the sweep of expired messages may come late. A restore that is not finished may have
+ * written messages beyond the last number, too.
+ */
+function shownIn(state: TopicState, at: number): Span[] {
   const end = state.head.seq + 1
-  return withoutSpans([[1, end]], state.hiddenFrom('', 1, end))
+  const gone = joinSpans([...state.hiddenFrom('', 1, end), ...expiredIn(state, at)])
+  return withoutSpans([[1, end]], gone)
 }
 
 function* topicLines(name: TopicName, state: TopicState): Generator<BackupLine> {
@@ -136,24 +146,21 @@ interface Part {
 
 type OpenPart = Part & { readonly rows: TopicRow[] }
 
-/** `names`: of these topics and users only; null: of all. */
+/** Of the wanted topics and users in the partitions with these `numbers`. */
 async function* partsOf(
   { partitions }: BackupManifest,
   from: Repository,
-  names: ReadonlySet<TopicName> | null,
+  isWanted = (_name: TopicName): boolean => true,
+  numbers = partitions.map((_, i) => i + 1),
 ): AsyncGenerator<Part> {
-  const wanted =
-    names === null
-      ? partitions.map((_, i) => i + 1)
-      : new Set([...names].map((name) => partitionOf(name, partitions.length)))
-  for (const partition of wanted) {
+  for (const partition of numbers) {
     let part: OpenPart | null = null
     for (const chunk of partitions[partition - 1] ?? []) {
       for (const row of rowsIn(await from.get(chunk))) {
         const found = topicRowOf(row)
         if (found === null) continue
         const name = nameOf(found)
-        if (names?.has(name) === false) continue
+        if (!isWanted(name)) continue
         const areMessages = found.table === tables.messages
         if (part === null || part.name !== name || part.areMessages !== areMessages) {
           if (part !== null) yield part
