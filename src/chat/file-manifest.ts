@@ -27,7 +27,10 @@ export interface Manifest {
   readonly named: number
   /** How many public descriptions do. */
   readonly shown: number
-  /** Since the first of them came, none was made by somebody who {@link mayShow} it. So readers need a login all the same. */
+  /**
+   * Since the first of them came, none was made by somebody who {@link mayShow} it. So readers need a login all the same. It outlasts
+   * the last of them, which a restore may bring back.
+   */
   readonly needsLogin?: true
   /** All that named it has gone once. So it was deleted, and readers do not get it, unless something {@link bringsBack}. */
   readonly isDeleted?: true
@@ -176,15 +179,19 @@ export function isFilePublic({ shown, needsLogin }: Manifest): boolean {
 /** Counts a public description that comes or goes. */
 function withShown(manifest: Manifest, fact: Naming): Manifest {
   if (!fact.shown) return manifest
-  const { needsLogin: _, ...rest } = manifest
   const shown = Math.max(0, manifest.shown + fact.by)
-  const isAllowed = isFilePublic(manifest) || (fact.by > 0 && mayShow(fact, manifest))
-  return shown === 0 || isAllowed ? { ...rest, shown } : { ...rest, shown, needsLogin: true }
+  if (fact.by < 0 || isFilePublic(manifest)) return { ...manifest, shown }
+  const { needsLogin: _, ...rest } = manifest
+  return mayShow(fact, manifest) ? { ...rest, shown } : { ...rest, shown, needsLogin: true }
 }
 
-/** Its uploader, an administrator and a restore make a file public. The picture of a sign-up is made for that, and has no uploader. */
+/**
+ * Its uploader and an administrator make a file public. The picture of a sign-up is made for that, and has no uploader. A restore
+ * does not know who had shown it, and leaves it as it was last.
+ */
 function mayShow({ at, uid, byAdmin }: Naming, manifest: Manifest): boolean {
-  return uid === manifest.uid || byAdmin === true || at === undefined || manifest.uid === ''
+  if (at === undefined) return manifest.needsLogin !== true
+  return uid === manifest.uid || byAdmin === true || manifest.uid === ''
 }
 
 /**

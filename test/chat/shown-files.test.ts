@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { FoundFile } from '../../src/chat/ask.ts'
 import { shownFiles } from '../../src/chat/shown-files.ts'
+import { tables } from '../../src/chat/tables.ts'
 import { fileUrl } from '../../src/ids/file-id.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
@@ -78,6 +79,27 @@ describe('descriptions', () => {
     ] as const
     const seen = steps.map(([uid, n]) => show(uid, n) && isShown(world, file(1)))
     expect(seen).toEqual([true, true, true, false, false])
+  })
+
+  test.for([
+    ['restore-topic', team, anna, true],
+    ['restore-topic', team, ben, false],
+    ['restore-account', anna, anna, true],
+    ['restore-account', ben, ben, false],
+  ] as const)('that come back by %s of %s, set by %s, are public as before: %s', (row) => {
+    const [kind, name, uid, isPublic] = row
+    const world = people()
+    upload(world, file(1))
+    world.run(
+      uid,
+      name,
+      name === team ? { kind: 'sub', create: 'grp', desc } : { kind: 'set', desc },
+    )
+    const rows = [...world.rows.get(name)!.values()].filter((it) => it.table < tables.messages)
+    world.ask(name, { kind: name === team ? 'close-topic' : 'close', admin })
+    expect(isShown(world, file(1))).toBe(false)
+    expect(world.ask(name, { kind, rows, claimed: [], admin })).toBe('ok')
+    expect([isShown(world, file(1)), survives(world, file(1))]).toEqual([isPublic, true])
   })
 
   test('of a group keep their picture under its next owner', () => {
