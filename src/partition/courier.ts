@@ -1,11 +1,12 @@
 import type { DeliveryRecord } from '../chat/delivery-event.ts'
 import type { Counter, Logger } from '../ports.ts'
+import { Lines } from './lines.ts'
 import type { EventDelivery, Errand, Receiver, ReceiverStatus } from './receiver.ts'
 
 /** Deliveries of one partition that are handed to a receiver at a time. The others wait on the disk. */
 export const maxOpen = 256
-/** With so many open ones behind another of their topic, further members who leave it wait as {@link Departures}. */
-const maxBehind = 16
+/** Deliveries that wait in {@link Lines}, 8 bytes each. That is more than a partition keeps by default. Above: all later ones wait on the disk. */
+export const maxInLines = 262_144
 /** How many open ones operators are shown. */
 const maxShown = 16
 
@@ -15,11 +16,19 @@ export interface ReceiverProgress {
   readonly next: number
   /** Earlier ones that it has not accepted, ascending. */
   readonly open: readonly number[]
+  /** Missing: it has accepted nothing from `next` on, or an owner before 0.4.9 wrote the row. Those ignore it, and send more again. */
+  readonly passed?: Passed | undefined
   /** How many were dropped, and of how many the receiver knows. */
   readonly lost: number
   readonly reported: number
   /** Names the last one that was dropped. Missing: none was, or an owner of an earlier version wrote the row. */
   readonly lastLost?: string | undefined
+}
+
+/** What has passed long lines. Below `upTo` the receiver has accepted everything, except what these topics and users have from their number on. */
+interface Passed {
+  readonly upTo: number
+  readonly firsts: readonly (readonly [entity: string, number: number])[]
 }
 
 /** Rows of the delivery log. */
@@ -38,16 +47,6 @@ export interface DeliveryLog {
 
 export interface NumberedRecord extends DeliveryRecord {
   readonly number: number
-}
-
-/**
- * Deliveries that follow each other in the log, and tell that members have left one topic: a deleted group makes thousands.
- * They stay on the disk until their turn, and count as one open delivery, so that other topics pass them.
- */
-interface Departures {
-  from: number
-  /** Behind the last one. */
-  to: number
 }
 
 class OpenDelivery implements Errand {
@@ -92,10 +91,10 @@ export class Courier {
   readonly #open = new Map<number, OpenDelivery>()
   /** Those that the owner before had handed over, and that were not accepted. They become open one after the other. */
   #left: number[]
-  /** Those that wait behind another one of their topic or user. */
-  readonly #behind = new Map<string, (OpenDelivery | Departures)[]>()
-  /** Of `#behind`, those that are not empty. */
-  readonly #departures = new Set<Departures>()
+  readonly #lines = new Lines<NumberedRecord>()
+  /** What the owner before has said of {@link Passed}. It counts while `#next` is below `#passedUpTo`. */
+  readonly #owedFrom: ReadonlyMap<string, number>
+  #passedUpTo: number
   #next: number
   #lost: number
   #reported: number
@@ -125,21 +124,34 @@ export class Courier {
     this.#next = deps.saved?.next ?? deps.log.next
     // An owner of 0.3.9 may have left some that its replay has yet to come to.
     this.#left = (deps.saved?.open ?? []).filter((number) => number < this.#next)
+    this.#owedFrom = new Map(deps.saved?.passed?.firsts)
+    this.#passedUpTo = Math.min(deps.saved?.passed?.upTo ?? 0, deps.log.next)
     this.#lost = deps.saved?.lost ?? 0
     this.#reported = deps.saved?.reported ?? 0
     this.#lastLost = deps.saved?.lastLost
   }
 
   get progress(): ReceiverProgress {
-    // The row has no room for many departures. The next owner reads on from the first, and sends again what has passed it.
-    const unlisted = this.#departing > maxOpen ? [...this.#departures] : []
-    const next = Math.min(this.#next, ...unlisted.map(({ from }) => from))
-    const open = [...this.#open.keys(), ...this.#left].filter((number) => number < next)
-    for (const { from, to } of this.#departures) {
-      for (let number = from; number < Math.min(to, next); number++) open.push(number)
-    }
     const losses = { lost: this.#lost, reported: this.#reported, lastLost: this.#lastLost }
-    return { next, open: open.toSorted((a, b) => a - b), ...losses }
+    const handed = [...this.#open.keys(), ...this.#left]
+    // Whose the left ones are is not known yet. But until they have begun, nothing else is read, so the lines are short.
+    const areShort = this.#lines.waiting <= maxOpen || this.#left.length > 0
+    if (areShort && this.#next >= this.#passedUpTo)
+      return { next: this.#next, open: ascending([...handed, ...this.#lines.numbers]), ...losses }
+    const next = Math.min(this.#next, ...this.#lines.firsts.values())
+    const open = ascending(handed.filter((number) => number < next))
+    return { next, open, passed: this.#passed, ...losses }
+  }
+
+  get #passed(): Passed {
+    const unread = this.#next < this.#passedUpTo ? [...this.#owedFrom] : []
+    // Of several numbers for one topic or user the last counts, and it is the lowest.
+    const firsts = new Map([
+      ...unread.map(([entity, number]) => [entity, Math.max(number, this.#next)] as const),
+      ...this.#lines.firsts,
+      ...this.#open.values().map(({ record }) => [record.entity, record.number] as const),
+    ])
+    return { upTo: Math.max(this.#next, this.#passedUpTo), firsts: [...firsts] }
   }
 
   /** Deliveries wait on the disk, because too many are open. Some of these may just have ended. */
@@ -147,13 +159,10 @@ export class Courier {
     return !this.isClosed && this.log.next - this.#next > this.#room
   }
 
+  /** How many deliveries may be read: each may be handed over, or join a line. */
   get #room(): number {
-    return maxOpen - this.#open.size - this.#departures.size
-  }
-
-  /** How many deliveries wait as departures. */
-  get #departing(): number {
-    return [...this.#departures].reduce((sum, { from, to }) => sum + to - from, 0)
+    const taken = Math.max(this.#open.size, this.#lines.count)
+    return Math.min(maxOpen - taken, maxInLines - this.#lines.waiting)
   }
 
   /** The first delivery that it may still need. */
@@ -163,7 +172,7 @@ export class Courier {
   }
 
   get status(): Omit<ReceiverStatus, 'partition'> {
-    // A departure becomes open after later ones.
+    // One that has waited in a line becomes open after later ones.
     const all = [...this.#open.values()].toSorted((a, b) => a.record.number - b.record.number)
     const open = all.slice(0, maxShown).map((it) => {
       const { number, at, entity, event } = it.record
@@ -171,7 +180,7 @@ export class Courier {
       return { id: this.log.idOf(number, at), entity, event: event.kind, at, tries, why }
     })
     const behind = this.log.next - Math.max(this.#next, this.log.first)
-    const waiting = this.#open.size + this.#left.length + this.#departing + behind
+    const waiting = this.#open.size + this.#left.length + this.#lines.waiting + behind
     return { receiver: this.receiver.name, waiting, lost: this.#lost, open }
   }
 
@@ -193,7 +202,8 @@ export class Courier {
   /** There may be more to read, or room for more. */
   wake(): void {
     if (this.isClosed) return
-    for (const it of this.#departures) this.#dropBefore(it, this.log.first)
+    const dropped = this.#lines.dropBefore(this.log.first)
+    if (dropped.count > 0) this.#lose(dropped.count, dropped.last)
     if (this.#isReading) return
     this.#skipDropped()
     this.#tellLoss()
@@ -208,7 +218,7 @@ export class Courier {
         if (this.#next !== from) return this.wake() // somebody wants a replay
         for (const record of records) {
           this.#next = record.number + 1
-          if (this.receiver.wants(record.event)) this.#begin(record)
+          if (this.receiver.wants(record.event) && !this.#hasPassed(record)) this.#begin(record)
         }
         this.#changed()
         this.wake()
@@ -220,22 +230,14 @@ export class Courier {
   /** Hands over everything from `number` on again. What is open of that is withdrawn: it would pass the earlier ones. */
   replay(number: number): void {
     this.#next = Math.min(this.#next, number)
+    this.#passedUpTo = Math.min(this.#passedUpTo, number)
     this.#left = this.#left.filter((it) => it < number)
     for (const delivery of this.#open.values()) {
       delivery.isWithdrawn = delivery.record.number >= number
       if (delivery.isWithdrawn) this.#open.delete(delivery.record.number)
     }
-    for (const it of this.#departures) {
-      it.to = Math.min(it.to, number)
-      if (it.to <= it.from) this.#departures.delete(it)
-    }
     // One that the receiver has got keeps its line waiting until the receiver lets go of it.
-    for (const [entity, behind] of this.#behind) {
-      const rest = behind.filter((it) =>
-        it instanceof OpenDelivery ? !it.isWithdrawn : this.#departures.has(it),
-      )
-      this.#behind.set(entity, rest)
-    }
+    this.#lines.dropFrom(number)
     this.#changed()
     this.wake()
   }
@@ -252,12 +254,9 @@ export class Courier {
     this.#next = first
   }
 
-  #dropBefore(departures: Departures, number: number): void {
-    const from = Math.min(number, departures.to)
-    if (from <= departures.from) return
-    this.#lose(from - departures.from, from - 1)
-    departures.from = from
-    if (from === departures.to) this.#departures.delete(departures)
+  /** The receiver has accepted it from the owner before. */
+  #hasPassed({ number, entity }: NumberedRecord): boolean {
+    return number < this.#passedUpTo && number < (this.#owedFrom.get(entity) ?? Infinity)
   }
 
   /** `number`, `at`: of the last of them. The time is not known if its row has gone. */
@@ -271,39 +270,17 @@ export class Courier {
   }
 
   #begin(record: NumberedRecord): void {
-    if (!this.receiver.isOrdered) return this.#hand(this.#opened(record))
-    const { number, entity, event } = record
-    const behind = this.#behind.get(entity)
-    if (behind === undefined) {
-      this.#behind.set(entity, [])
-      return this.#hand(this.#opened(record))
-    }
-    if (event.kind !== 'member' || event.what !== 'left')
-      return void behind.push(this.#opened(record))
-    const last = behind.at(-1)
-    if (this.#areWaiting(last) && last.to === number) return void last.to++
-    if (behind.length < maxBehind) return void behind.push(this.#opened(record))
-    const departures = { from: number, to: number + 1 }
-    this.#departures.add(departures)
-    behind.push(departures)
+    if (!this.receiver.isOrdered || !this.#lines.join(record.entity, record)) this.#hand(record)
   }
 
-  #areWaiting(it: OpenDelivery | Departures | undefined): it is Departures {
-    return it !== undefined && !(it instanceof OpenDelivery) && this.#departures.has(it)
-  }
-
-  #opened(record: NumberedRecord): OpenDelivery {
+  #hand(record: NumberedRecord): void {
     const delivery = new OpenDelivery(record, this)
     this.#open.set(record.number, delivery)
-    return delivery
-  }
-
-  #hand(delivery: OpenDelivery): void {
-    this.receiver.take(this.log.deliver(delivery.record), delivery).then(
+    this.receiver.take(this.log.deliver(record), delivery).then(
       (isTaken) => this.#done(delivery, isTaken),
       (error: unknown) => {
         // A receiver handles its own failures, so this one would come again each time.
-        const { number } = delivery.record
+        const { number } = record
         const { name } = this.receiver
         this.#logger.error({ receiver: name, number, error: String(error) }, 'a delivery failed')
         this.#done(delivery, false)
@@ -324,26 +301,20 @@ export class Courier {
   }
 
   #handNext(entity: string): void {
-    const behind = this.#behind.get(entity)
-    const first = behind?.[0]
-    if (this.#areWaiting(first)) return void this.#handDeparture(entity, first).catch(this.#broken)
-    const next = behind?.shift()
-    if (next === undefined) this.#behind.delete(entity)
-    else if (next instanceof OpenDelivery) this.#hand(next)
-    else this.#handNext(entity)
+    const first = this.#lines.firstOf(entity)
+    if (typeof first === 'number') return void this.#readNext(entity, first).catch(this.#broken)
+    this.#lines.shift(entity)
+    if (first !== undefined) this.#hand(first)
   }
 
-  async #handDeparture(entity: string, departures: Departures): Promise<void> {
-    const { from } = departures
-    const [record] = await this.log.read(from, 1)
+  async #readNext(entity: string, number: number): Promise<void> {
+    const [record] = await this.log.read(number, 1)
     if (this.isClosed) return
     // Meanwhile it may have been dropped, or taken over by a replay.
-    if (this.#areWaiting(departures) && departures.from === from) {
-      if (record?.number === from) {
-        if (++departures.from === departures.to) this.#departures.delete(departures)
-        return this.#hand(this.#opened(record))
-      }
-      this.#dropBefore(departures, from + 1)
+    if (this.#lines.firstOf(entity) === number) {
+      this.#lines.shift(entity)
+      if (record?.number === number) return this.#hand(record)
+      this.#lose(1, number)
     }
     this.#handNext(entity)
     this.wake()
@@ -369,6 +340,10 @@ export class Courier {
       (error: unknown) => this.#broken(error),
     )
   }
+}
+
+function ascending(numbers: readonly number[]): number[] {
+  return numbers.toSorted((a, b) => a - b)
 }
 
 class LossErrand implements Errand {

@@ -105,7 +105,7 @@ export class Deliveries implements DeliveryLog {
     const { saved, savedFirst, from, oldest, latest } = await readEnds(this.#deps.rows)
     if (this.#isClosed) return
     this.#savedFirst = savedFirst
-    const known = [...saved.values()].map(({ next }) => next)
+    const known = [...saved.values()].map(({ next, passed }) => passed?.upTo ?? next)
     this.#next = Math.max(from, ...known, latest === undefined ? 1 : deliveryNumber(latest[0]) + 1)
     this.#first = oldest === undefined ? this.#next : deliveryNumber(oldest[0])
     this.#oldest = oldest === undefined ? null : recordOf(oldest[1])

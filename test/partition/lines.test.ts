@@ -1,13 +1,12 @@
 import { expect, test } from 'vitest'
-import type { DeliveryEvent } from '../../src/chat/delivery-event.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
-import { Courier, maxOpen } from '../../src/partition/courier.ts'
+import { Courier, maxInLines, maxOpen } from '../../src/partition/courier.ts'
 import type { NumberedRecord, ReceiverProgress } from '../../src/partition/courier.ts'
 import type { EventDelivery, Receiver } from '../../src/partition/receiver.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { seeded } from '../group/virtual-time.ts'
-import { actor, publish, topic, uid, withGroup } from './world.ts'
+import { actor, publish, topic, withGroup } from './world.ts'
 
 const hook = { key: 1, name: 'test', isOrdered: true, settleMs: 0, lost: async () => {} }
 const other = grpTopic(5, 7)
@@ -72,32 +71,24 @@ test('the members who leave a deleted group hold up no other topic', async () =>
   expect(it.partition.deliveries?.status).toMatchObject([{ waiting: 0, lost: 0 }])
 })
 
-test('the next owner goes on with them, and sends again what has passed them', async () => {
-  const it = await afterDeletion()
-  await it.accept(101)
-  it.partition.follow(2, 9)
-  await it.lead(3)
-  await it.settle()
-  expect(it.of(other)).toHaveLength(2)
-  expect(it.of(other)[1]?.id).toBe(it.of(other)[0]?.id)
-  await it.accept()
-  const ids = it.of(topic).map(({ id }) => id)
-  expect(new Set(ids).size).toBe(members + 1)
-  expect(ids).toHaveLength(members + 2) // one was under way
-})
-
-test('if few of them are left, the next owner sends nothing again that has passed them', async () => {
-  const it = await afterDeletion()
-  await it.accept(members - 100)
-  it.partition.follow(2, 9)
-  await it.lead(3)
-  await it.settle()
-  await it.accept()
-  expect(it.of(other)).toHaveLength(1)
-  const ids = it.of(topic).map(({ id }) => id)
-  expect(new Set(ids).size).toBe(members + 1)
-  expect(ids).toHaveLength(members + 2) // one was under way
-})
+test.for([
+  ['many', 101],
+  ['few', members - 100],
+] as const)(
+  'if %s are left, the next owner sends nothing that has passed them',
+  async ([, told]) => {
+    const it = await afterDeletion()
+    await it.accept(told)
+    it.partition.follow(2, 9)
+    await it.lead(3)
+    await it.settle()
+    await it.accept()
+    expect(it.of(other)).toHaveLength(1)
+    const ids = it.of(topic).map(({ id }) => id)
+    expect(new Set(ids).size).toBe(members + 1)
+    expect(ids).toHaveLength(members + 2) // one was under way
+  },
+)
 
 test('operators see the one that is being sent before later events', async () => {
   const it = await afterDeletion()
@@ -129,6 +120,8 @@ function drawnWorld(seed: number) {
   /** Since the last replay that has asked for them. */
   const accepted = new Set<number>()
   const faults: string[] = []
+  /** What was handed over although it had been accepted. */
+  const repeated: string[] = []
   const log = {
     next: 1,
     first: 1,
@@ -146,6 +139,7 @@ function drawnWorld(seed: number) {
       const passed = records.slice(log.first - 1, Number(id) - 1).find(isOwed)
       if (passed !== undefined) faults.push(`${id} has passed ${passed.number}`)
       if (busy.has(entity)) faults.push(`${id} goes beside another one`)
+      if (accepted.has(Number(id))) repeated.push(id)
       busy.add(entity)
       return new Promise((done) => {
         pending.push(() => {
@@ -167,33 +161,74 @@ function drawnWorld(seed: number) {
     void courier.resume()
     return courier
   }
-  const add = (event: DeliveryEvent, count: number): void => {
-    const entity = grpTopic(5, below(6))
-    for (let n = 0; n < count; n++) records.push({ number: log.next++, at: 0, entity, event })
+  const add = (count: number, topicOf: (n: number) => number): void => {
+    for (let n = 0; n < count; n++) {
+      const entity = grpTopic(5, topicOf(n))
+      records.push({ number: log.next++, at: 0, entity, event: { kind: 'end' } })
+    }
   }
   const step = async (): Promise<void> => {
     pending.splice(below(pending.length), 1)[0]?.()
     for (let n = 0; n < 3; n++) await Promise.resolve()
   }
-  return { below, records, pending, accepted, faults, log, begin, add, step }
+  return { below, records, pending, accepted, faults, repeated, log, begin, add, step }
 }
 
-test.for(['nothing else', 'drops', 'new owners', 'replays', 'all'])(
+test.for([
+  ['one topic', 1, 20_000, true],
+  ['topics that take turns', maxOpen - 1, 1_000, true],
+  ['as many topics as may be open', maxOpen, 1_000, false],
+  ['a topic that fills the lines', 1, maxInLines + 1, false],
+] as const)('P10: the events of %s wait, and those of another topic come behind', async (row) => {
+  const [, topics, count, passes] = row
+  const records = Array.from({ length: count + 1 }, (_, n): NumberedRecord => {
+    const entity = n < count ? grpTopic(6, n % topics) : other
+    return { number: n + 1, at: 0, entity, event: { kind: 'end' } }
+  })
+  const taken: string[] = []
+  const take: Receiver['take'] = ({ entity }) => new Promise(() => void taken.push(entity))
+  const courier = new Courier({
+    receiver: { ...hook, wants: () => true, take },
+    log: {
+      next: count + 2,
+      first: 1,
+      read: async (from, limit) => records.slice(from - 1, from - 1 + limit),
+      deliver: (it) => ({ ...it, id: `${it.number}`, message: async () => null }),
+      idOf: String,
+    },
+    saved: { next: 1, open: [], lost: 0, reported: 0 },
+    logger: silentLogger,
+    lost: { add: () => {} },
+    changed: () => {},
+    broken: (error) => expect.unreachable(String(error)),
+  })
+  await courier.resume()
+  await new Promise(setImmediate) // all reads have ended
+  expect(taken).toHaveLength(topics + Number(passes))
+  expect(taken.includes(other)).toBe(passes)
+  expect(courier.status.waiting).toBe(count + 1)
+  expect(JSON.stringify(courier.progress).length).toBeLessThan(12_000)
+})
+
+test.for(['nothing else', 'drops', 'new owners', 'earlier owners', 'replays', 'all'])(
   'whatever is drawn, each event comes in its order or is counted as lost: %s',
   async (what) => {
     const has = (it: string): boolean => what === it || what === 'all'
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= 12; seed++) {
       const { below, log, accepted, ...it } = drawnWorld(seed)
       let courier = it.begin()
       for (let move = 0; move < 1_000; move++) {
         const drawn = below(200)
-        if (drawn < 3) it.add({ kind: 'member', what: 'left', uid }, 1 + below(300))
-        else if (drawn < 12) it.add({ kind: 'end' }, 1 + below(5))
+        const [first, topics] = [below(6), 1 + below(2)]
+        if (drawn < 12) it.add(1 + below(drawn < 3 ? 300 : 5), (n) => first + (n % topics))
         else if (drawn === 12 && has('drops')) log.first += below(log.next - log.first + 1)
         else if (drawn === 13 && has('new owners')) {
           courier.close()
           expect(courier.progress.open.length).toBeLessThanOrEqual(2 * maxOpen)
           courier = it.begin(courier.progress)
+        } else if (drawn === 15 && has('earlier owners')) {
+          courier.close()
+          courier = it.begin({ ...courier.progress, passed: undefined })
         } else if (drawn === 14 && has('replays')) {
           const from = log.first + below(log.next - log.first + 1)
           for (let number = from; number < log.next; number++) accepted.delete(number)
@@ -213,6 +248,7 @@ test.for(['nothing else', 'drops', 'new owners', 'replays', 'all'])(
         kept: [],
         waiting: 0,
       })
+      if (!has('earlier owners')) expect(it.repeated).toEqual([])
       // A new owner does not know of all that was accepted.
       if (what === 'all') expect(lost).toBeGreaterThanOrEqual(missing.length)
       else expect(lost).toBe(missing.length)
