@@ -255,3 +255,29 @@ test.for(['nothing else', 'drops', 'new owners', 'earlier owners', 'replays', 'a
     }
   },
 )
+
+test('while an owner takes over more than 256 open ones, its progress still names them all', async () => {
+  const it = drawnWorld(1)
+  it.add(400, (n) => (n < 399 ? 0 : 1))
+  const open = it.records.map(({ number }) => number)
+  const courier = it.begin({ next: 401, open, lost: 0, reported: 0 })
+  for (let n = 0; n < 350; n++) {
+    it.pending.pop()?.() // the latest is a read
+    await new Promise(setImmediate)
+  }
+  expect(courier.progress).toMatchObject({ next: 401, open })
+})
+
+test('an owner that has not yet read as far as the one before says what was accepted from it', async () => {
+  const it = drawnWorld(1)
+  it.add(1_000, (n) => (n % 500 === 0 ? 0 : 1))
+  for (const { number, entity } of it.records)
+    if (entity !== grpTopic(5, 0)) it.accepted.add(number)
+  const passed = { upTo: 1_001, firsts: [[grpTopic(5, 0), 1]] } as const
+  const courier = it.begin({ next: 1, open: [], passed, lost: 0, reported: 0 })
+  while (!it.accepted.has(1)) {
+    it.pending.shift()?.()
+    await new Promise(setImmediate)
+  }
+  expect(courier.progress.passed).toEqual({ upTo: 1_001, firsts: [[grpTopic(5, 0), maxOpen + 1]] })
+})
