@@ -24,7 +24,7 @@ const maxOpen = 20_000
 /** Pause before a notice is tried again, ms; it doubles up to the second. */
 const retryMs = [500, 60_000] as const
 
-/** So long a notice that may be parked holds up the deliveries behind it, ms; up to twice as long. */
+/** So long a notice for a server that a user has named may hold up the deliveries behind it, ms; up to twice as long. */
 const holdMs = 1_000
 /** Notices of one user that go on without their deliveries. Above: further ones that are in the way are given up. */
 const maxParkedPerUser = 256
@@ -61,8 +61,6 @@ interface OpenNotice {
   readonly settle: (isDone: boolean) => void
   /** Its delivery has ended without it, so it is only in the memory of this node. */
   isParked: boolean
-  /** At its last attempt nobody could say whose device it is. */
-  isInDoubt: boolean
 }
 
 export interface DeviceSenderDeps {
@@ -83,7 +81,7 @@ export interface DeviceSenderDeps {
  * Brings notices to devices, and tries again when a push service does not take them. Of each topic a device only gets the
  * latest: one that still waits is replaced. A notice keeps its delivery open, so it survives this node. But where users
  * name the server, one that holds up other deliveries is *parked*: it lets go of its own, and is tried from memory.
- * So is one for a device that fails while its push service is not down, or of which nobody can say whose it is.
+ * So is one for a device of which nobody can say whose it is.
  */
 export class DeviceSender {
   readonly #deps: DeviceSenderDeps
@@ -97,7 +95,7 @@ export class DeviceSender {
   readonly #latest = new Map<string, OpenNotice>()
   /** Attempts under way, likewise. There is one at a time, or a notice could overtake a later one. */
   readonly #attempts = new Map<string, Promise<Sent>>()
-  /** Those that keep their deliveries open, the oldest first. */
+  /** Those that may have to be parked, the oldest first. */
   readonly #holding = new Set<OpenNotice>()
   /** How many are parked, by user and in all. */
   readonly #parkedOf = new Map<UserId, number>()
@@ -146,11 +144,11 @@ export class DeviceSender {
       const line = `${uid} ${device.id} ${notice.topic} ${isSilent(notice)}`
       const [since, stop] = [this.#deps.clock.monotonic(), new AbortController()]
       const what = { uid, device, notice, update, knownAt }
-      const open = { ...what, way, errand, since, stop, settle, isParked: false, isInDoubt: false }
+      const open = { ...what, way, errand, since, stop, settle, isParked: false }
       const replaced = this.#latest.get(line)
       if (replaced !== undefined) this.#end(replaced, true)
       this.#latest.set(line, open)
-      this.#hold(open)
+      if (way.isAnyServer === true) this.#hold(open)
       void this.#bring(line, open)
         .then(settle, reject)
         .then(() => {
@@ -252,7 +250,7 @@ export class DeviceSender {
     const now = this.#deps.clock.monotonic()
     for (const open of this.#holding) {
       if (now - open.since < holdMs || this.#parked >= maxOpen) break
-      if (open.errand.isInTheWay !== true || !this.#mayPark(open)) continue
+      if (open.errand.isInTheWay !== true) continue
       if ((this.#parkedOf.get(open.uid) ?? 0) >= maxParkedPerUser) this.#end(open, false)
       else {
         this.#count.parked.add()
@@ -264,12 +262,6 @@ export class DeviceSender {
     if (this.#holding.size > 0) return
     this.#looking?.()
     this.#looking = null
-  }
-
-  /** While a service of the operator is down, notices wait on the disk: there they survive this node. */
-  #mayPark({ way, device, isInDoubt }: OpenNotice): boolean {
-    if (way.isAnyServer === true || isInDoubt) return true
-    return this.#failures.ofDevice(device) > 0 && this.#pacerOf(way, device).stuckMs < downMs
   }
 
   #setParked(open: OpenNotice, isParked: boolean): void {
@@ -312,12 +304,13 @@ export class DeviceSender {
     // The login may have ended while the notice waited, or somebody else may have logged in there.
     const isOver = this.#deps.clock.now() >= (device.until ?? Infinity)
     const isTheirs = !isOver && (await this.#deps.isOf(uid, device))
-    open.isInDoubt = isTheirs === undefined
     if (isTheirs !== true) {
       pacer.leave(kind, 'unused')
       if (isTheirs === false) return { kind: 'gone' }
+      if (!open.isParked) this.#hold(open)
       return { kind: 'failed', why: 'nobody could say whose device it is', retryAfterMs: null }
     }
+    if (way.isAnyServer !== true) this.#holding.delete(open)
     try {
       sent = await way.send(uid, device, notice)
     } catch (error) {

@@ -1,23 +1,19 @@
 import { expect, test } from 'vitest'
 import { J, P, R } from '../../src/chat/access-mode.ts'
 import type { EntityRequest, EntityResponse } from '../../src/chat/ask.ts'
-import type { Device } from '../../src/chat/devices.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
-import type { UserId } from '../../src/ids/user-id.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { DeviceSender } from '../../src/push/device-sender.ts'
-import type { Notice } from '../../src/push/notice.ts'
 import { PushReceiver } from '../../src/push/push-receiver.ts'
 import type { PushWay, Sent } from '../../src/push/push-way.ts'
 import { VirtualTime } from '../group/virtual-time.ts'
 import { publish, withGroup } from '../partition/world.ts'
-import { virtualWay } from './virtual-way.ts'
 
 const calm = grpTopic(5, 7)
 const busy = (n: number) => grpTopic(1_000 + n, 7)
 
-/** One partition. The reader of `calm` has a device that works. For that of all other topics the server asks for an hour's rest. */
+/** One partition. The reader of `calm` has a server that works. That of all other topics has one that asks for an hour's rest. */
 async function withDeadServer(isAnyServer: boolean) {
   const time = new VirtualTime()
   const base = { ...realSystem(() => {}), logger: silentLogger, metrics: noMetrics }
@@ -27,7 +23,7 @@ async function withDeadServer(isAnyServer: boolean) {
     name: 'web',
     isAnyServer,
     takes: () => true,
-    serverOf: ({ id }) => (isAnyServer ? id : 'ours'),
+    serverOf: ({ id }) => id,
     send: async (_user, { id }, { topic }): Promise<Sent> => {
       if (id === 'dead' && server.isDead) return { kind: 'failed', why: '429', retryAfterMs: 3.6e6 }
       server.taken.push(topic)
@@ -71,30 +67,20 @@ test('P10: a notice that was replaced keeps no place, however long its server re
   const { server, write, pass } = await withDeadServer(false)
   for (let n = 0; n < 300; n++) await write(busy(0))
   await write(calm)
-  await pass(1_000) // the first failure has paused the server
+  await pass()
   expect(server.taken).toEqual([calm])
 })
 
-test.for([
-  ['that a user has named', true],
-  ['of the operator', false],
-] as const)('P10: a device that fails at a server %s holds up nobody', async ([, isAnyServer]) => {
+test.each([
+  ['that a user has named holds up nobody; its notices come later', true, 300],
+  ['of the operator gets all its notices later', false, 300],
+])('a dead server %s', async (_, isAnyServer, topics) => {
   const { server, write, pass } = await withDeadServer(isAnyServer)
-  for (let n = 0; n < 300; n++) await write(busy(n))
+  for (let n = 0; n < topics; n++) await write(busy(n))
   await write(calm)
   for (let n = 0; n < 3; n++) await pass(1_000)
-  expect(server.taken).toEqual([calm])
+  expect(server.taken).toEqual(isAnyServer ? [calm] : [])
   server.isDead = false
   for (const ms of [3.6e6, 1_000, 1_000]) await pass(ms)
-  expect(new Set(server.taken).size).toBe(301)
-})
-
-test('while a server of the operator fails for all, notices keep their deliveries', async () => {
-  const { time, send, sender } = virtualWay(() => ({ isTaken: false, ms: 10 }), undefined, false)
-  const errand = { isWanted: true, isInTheWay: true, failed: () => {} }
-  const device = { id: 'a/ann' } as Device
-  const ended = sender.send('ann' as UserId, device, { topic: 'grpOne' } as Notice, errand)
-  for (let n = 0; n < 100; n++) send(`a/${n}`)
-  await time.advance(600_000)
-  expect(await Promise.race([ended, Promise.resolve('open')])).toBe('open')
+  expect(new Set(server.taken).size).toBe(topics + 1)
 })
