@@ -185,10 +185,9 @@ export class DeviceSender {
     let pauseMs: number = retryMs[0]
     while (this.#isWanted(open)) {
       await this.#attempts.get(line)
-      const ofDevice = this.#failures.ofDevice(device)
-      const kind = ofDevice > 0 || hasFailed ? 'retry' : 'first'
-      const failures = Math.max(1, ofDevice, this.#failures.ofUser(uid, way.serverOf(device)))
-      const enter = (): Promise<boolean> => pacer.enter(kind, signal, failures, open.notice.topic)
+      const kind = this.#failures.ofDevice(device) > 0 || hasFailed ? 'retry' : 'first'
+      const rank = this.#failures.rank(uid, way.serverOf(device), device)
+      const enter = (): Promise<boolean> => pacer.enter(kind, signal, rank, open.notice.topic)
       if (!(await (places === null ? enter() : this.#enterBoth(open, pacer, kind, enter)))) break
       const leave = (): void => {
         pacer.leave(kind, 'unused')
@@ -319,14 +318,14 @@ export class DeviceSender {
       const isForbidden = error instanceof PrivateAddress
       sent = isForbidden ? { kind: 'refused', why } : { kind: 'failed', why, retryAfterMs: null }
     }
+    const server = way.serverOf(device)
     if (sent.kind === 'failed') {
-      const server = way.serverOf(device)
       // It takes several users to show that a service is down. Otherwise one could pause it for all.
-      const isNoNews = kind === 'first' && this.#failures.ofUser(uid, server) > 0
+      const isNoNews = kind === 'first' && this.#failures.hasAny(uid, server)
       this.#failures.add(uid, server, device, sent.retryAfterMs ?? 0)
       pacer.leave(kind, isNoNews ? 'unused' : 'failed')
     } else {
-      this.#failures.forget(device)
+      this.#failures.forget(uid, server, device)
       pacer.leave(kind, sent.kind === 'sent' ? 'accepted' : 'refused')
     }
     if (!this.#isClosed && (sent.kind === 'failed' || sent.kind === 'refused')) {

@@ -1,3 +1,4 @@
+import { maxDevices } from '../chat/devices.ts'
 import type { Device } from '../chat/devices.ts'
 import { lruCache } from '../edge/lru-cache.ts'
 import { maxRetryAfterMs } from '../hooks/pacer.ts'
@@ -6,8 +7,6 @@ import type { Clock } from '../ports.ts'
 
 /** Devices that are known to fail, and as many users. Above: the one that failed longest ago is forgotten. */
 const maxFailing = 4_096
-/** The failures of a user at a push service count until there was none for so long, ms. */
-const userFailsMs = 600_000
 
 /** A device whose last attempt has failed. */
 interface FailingDevice {
@@ -19,13 +18,13 @@ interface FailingDevice {
 
 /**
  * Whose attempts have failed. Users can make a push service fail for their own devices, and can name ever new ones.
- * So failures also count for the user, and no success takes those back.
+ * So a device that fails also counts for its user, until its service takes or refuses a notice for it.
  */
 export class Failures {
   readonly #clock: Clock
   readonly #devices = lruCache<string, FailingDevice>(maxFailing)
-  /** By user and push service. `at`: of the last one, monotonic ms. */
-  readonly #users = lruCache<string, { readonly failures: number; readonly at: number }>(maxFailing)
+  /** The ids of such devices, by user and push service; at most one more than a user may have. */
+  readonly #users = lruCache<string, Set<string>>(maxFailing)
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -36,11 +35,15 @@ export class Failures {
     return this.#devices.get(id)?.failures ?? 0
   }
 
-  /** Of all their devices at this push service. */
-  ofUser(uid: UserId, server: string): number {
-    const known = this.#users.get(`${uid} ${server}`)
-    const isRecent = known !== undefined && this.#clock.monotonic() - known.at < userFailsMs
-    return isRecent ? known.failures : 0
+  /** A device of the user fails at this push service. */
+  hasAny(uid: UserId, server: string): boolean {
+    return this.#users.has(`${uid} ${server}`)
+  }
+
+  /** Retries with a lower rank go first. Last are those of a user with more failing devices than one may have at a time. */
+  rank(uid: UserId, server: string, device: Device): number {
+    const failing = this.#users.get(`${uid} ${server}`)?.size ?? 0
+    return failing > maxDevices ? Infinity : Math.max(1, this.ofDevice(device))
   }
 
   /** What is left of the pause that its push service has asked for, ms. */
@@ -52,11 +55,15 @@ export class Failures {
     const now = this.#clock.monotonic()
     const restsUntil = now + Math.max(this.restMs(device), Math.min(maxRetryAfterMs, retryAfterMs))
     this.#devices.set(device.id, { failures: this.ofDevice(device) + 1, restsUntil })
-    this.#users.set(`${uid} ${server}`, { failures: this.ofUser(uid, server) + 1, at: now })
+    const ids = this.#users.get(`${uid} ${server}`) ?? new Set<string>()
+    if (ids.size <= maxDevices) this.#users.set(`${uid} ${server}`, ids.add(device.id))
   }
 
   /** Its push service has taken or refused a notice. */
-  forget({ id }: Device): void {
+  forget(uid: UserId, server: string, { id }: Device): void {
     this.#devices.delete(id)
+    const ids = this.#users.get(`${uid} ${server}`)
+    ids?.delete(id)
+    if (ids?.size === 0) this.#users.delete(`${uid} ${server}`)
   }
 }

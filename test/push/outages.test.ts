@@ -26,3 +26,26 @@ test.for([
     expect(ended).toBe(seen.taken.length)
   },
 )
+
+test('a service is spared in an outage that follows another', async () => {
+  let takes = (id: string): boolean => seen.tried.includes(id)
+  const { time, seen, send } = service((id) => takes(id))
+  for (let n = 0; n < 200; n++) send(`a/${n}`)
+  await time.advance(300_000)
+  expect(seen.taken).toHaveLength(200)
+  takes = () => false
+  const before = seen.tried.length
+  for (let n = 0; n < 200; n++) send(`a/${n}`)
+  await time.advance(60_000)
+  expect(seen.tried.length - before).toBeLessThan(40)
+})
+
+test('a phone that fails once does not wait for the notices of a dead one of its user', async () => {
+  let tries = 0
+  const { time, seen, send } = service((id) => id === 'a/good' && tries++ > 0)
+  for (let n = 0; n < 60; n++) send('a/dead', 'ann', `grp${n}`)
+  await time.advance(600_000)
+  send('a/good', 'ann')
+  await time.advance(61_000)
+  expect(seen.taken).toEqual(['a/good'])
+})
