@@ -3,11 +3,18 @@ import { reasonOf } from '../src/cli/cluster/find-cluster.ts'
 
 /** Waiting that ends: whatever a system does, a measurement goes on or says what it waited for. */
 
-/** Rejects when `promise` has not settled after `ms`. */
-export async function within<T>(ms: number, what: string, promise: Promise<T>): Promise<T> {
+/** Rejects when `promise` has not settled after `ms`. If `what` is a function, it is asked only then. */
+export async function within<T>(
+  ms: number,
+  what: string | (() => string),
+  promise: Promise<T>,
+): Promise<T> {
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`${what}: nothing came within ${ms} ms`)), ms)
+    timer = setTimeout(() => {
+      const awaited = typeof what === 'string' ? what : what()
+      reject(new Error(`${awaited}: nothing came within ${ms} ms`))
+    }, ms)
   })
   try {
     return await Promise.race([promise, late])

@@ -95,7 +95,10 @@ export class Conversations {
   async publish(body: string): Promise<void> {
     const chat = this.#quiet.shift()
     if (chat === undefined) throw new Refused('all-chats-busy')
-    await within(readWithinMs, 'the receipt of a message', this.#talk(chat, body))
+    const step = { awaited: '' }
+    const what = () =>
+      `${step.awaited} in the chat of ${chat[0].session.user} and ${chat[1].session.user}`
+    await within(readWithinMs, what, this.#talk(chat, body, step))
     this.#quiet.push([chat[1], chat[0]])
   }
 
@@ -110,18 +113,22 @@ export class Conversations {
     for (const { session } of this.#people) session.destroy()
   }
 
-  async #talk([writer, reader]: Chat, body: string): Promise<void> {
+  /** Keeps in `step` what it waits for: a handover may lose typing, but no message and no stored mark. */
+  async #talk([writer, reader]: Chat, body: string, step: { awaited: string }): Promise<void> {
     const began = performance.now()
-    const [seq, delivered] = await Promise.all([
-      writer.session.publish(reader.session.user, body),
-      reader.hears(writer, 'data'),
-    ])
-    if (delivered !== seq) throw new Refused('other-message')
+    const heard = reader.hears(writer, 'data')
+    step.awaited = 'the answer to a publish'
+    const seq = await writer.session.publish(reader.session.user, body)
+    step.awaited = `message ${seq}`
+    if ((await heard) !== seq) throw new Refused('other-message')
     const arrived = performance.now()
     this.#times.deliveries.add(arrived - began)
+    step.awaited = `the note recv ${seq}`
     await reader.tells(writer, 'recv', seq)
     this.#times.receipts.add(performance.now() - arrived)
+    step.awaited = `the note read ${seq}`
     await reader.tells(writer, 'read', seq)
+    step.awaited = `typing behind message ${seq}`
     await reader.tells(writer, 'kp')
   }
 }
