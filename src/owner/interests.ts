@@ -19,6 +19,17 @@ const ownTopicModes = { want: selfTopicMode, given: selfTopicMode }
 /** Tells an edge that this node did not carry out the call. */
 export type Refuse = (from: NodeIndex, call: number, name: string, why: OwnerError) => void
 
+/** What a report or a watch wants to know. */
+interface Asked {
+  readonly from: NodeIndex
+  readonly call: number
+  readonly name: TopicName
+  /** Their rights. */
+  readonly users: ReadonlyMap<UserId, AuthLevel>
+  /** The members whose marks or rights have changed from then on, ms. 0: none. */
+  readonly since: number
+}
+
 /**
  * Edges report who listens there. The answer holds the rights of each user and the place in the
  * stream from which the edge will miss nothing.
@@ -42,7 +53,8 @@ export class Interests {
     const users = new Map<UserId, AuthLevel>(watchers.map(([uid]) => [uid, 'auth']))
     for (const [, uid, , level = 'auth'] of sids) users.set(uid, level)
     let unknown = users.size
-    this.#modesOf(partition, name, users, from, call, (mode, _member, uid) => {
+    const asked = { from, call, name, users, since: sids.length > 0 ? since : 0 }
+    this.#answer(partition, asked, (mode, _member, uid) => {
       const current = this.#topics.find(name)
       // The user was removed before the edge heard of it. The answer tells the edge.
       if ((mode & J) === 0) {
@@ -51,20 +63,6 @@ export class Interests {
       }
       if (--unknown === 0) current?.reported(sids, watchers)
     })
-    if (since > 0 && sids.length > 0) this.#tellMembers(partition, name, since, from)
-  }
-
-  /** Only that node gets them, behind the answer to its report, and in their place in the stream. */
-  #tellMembers(partition: Partition, name: TopicName, since: number, to: NodeIndex): void {
-    const sink: Sink<EntityResult> = {
-      released: ({ events }) => {
-        if (events.length === 0) return
-        this.#topics.flush()
-        this.#post(to, [topicKinds.events, name, partition.term, events])
-      },
-      refused: () => undefined, // the node reports to the next owner, and asks again
-    }
-    partition.ask(name, { kind: 'changed-members', since }, sink)
   }
 
   /** A member has opened their `me` on some node, or others may see something else of them. */
@@ -74,22 +72,22 @@ export class Interests {
     const watcher: Watcher = [uid, ua, visibility, isNew]
     // Counts from now on: that they went away again may come before the answer.
     const before = this.#topics.open(partition.id, name).presence.watch(from, watcher)
-    this.#modesOf(partition, name, new Map([[uid, 'auth']]), from, call, (_mode, member) => {
+    const users = new Map<UserId, AuthLevel>([[uid, 'auth']])
+    this.#answer(partition, { from, call, name, users, since: 0 }, (_mode, member) => {
       // Also who is no member stays until their node says otherwise: it may never learn that they have left and come back.
       if (member) this.#topics.find(name)?.watched(from, watcher, before)
     })
   }
 
-  #modesOf(
+  /** If any part is refused, so is the call: only then does the edge ask again. */
+  #answer(
     partition: Partition,
-    name: TopicName,
-    users: ReadonlyMap<UserId, AuthLevel>,
-    from: NodeIndex,
-    call: number,
+    { from, call, name, users, since }: Asked,
     each: (mode: number, member: boolean, uid: UserId) => void,
   ): void {
     const modes: MemberModes[] = []
-    let left = users.size
+    let changed: EntityResult['events'] = []
+    let left = users.size + (since > 0 ? 1 : 0)
     let seq = 0
     let touched = 0
     let updated = 0
@@ -100,6 +98,12 @@ export class Interests {
       if (left > 0 || failed) return
       this.#topics.flush() // the edge fetches all up to `seq`, and must know who may read it
       this.#post(from, [topicKinds.interested, call, partition.term, seq, modes, touched, updated])
+      // Only that node gets them, behind the answer, and in their place in the stream.
+      if (changed.length > 0) this.#post(from, [topicKinds.events, name, partition.term, changed])
+    }
+    const refused = (why: OwnerError): void => {
+      if (!failed) this.#refuse(from, call, name, why)
+      failed = true
     }
     for (const [uid, visitsAs] of users) {
       const sink: Sink<EntityResult> = {
@@ -118,13 +122,16 @@ export class Interests {
           each(want & given, member, uid)
           done()
         },
-        refused: (why) => {
-          if (!failed) this.#refuse(from, call, name, why)
-          failed = true
-          done()
-        },
+        refused,
       }
       partition.ask(name, { kind: 'row', uid, visitsAs }, sink)
+    }
+    if (since > 0) {
+      const released = ({ events }: EntityResult): void => {
+        changed = events
+        done()
+      }
+      partition.ask(name, { kind: 'changed-members', since }, { released, refused })
     }
     if (users.size === 0) this.#post(from, [topicKinds.interested, call, partition.term, 0, []])
   }

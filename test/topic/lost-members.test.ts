@@ -51,6 +51,23 @@ test.for(ways.flatMap((way) => (['group', 'chat'] as const).map((kind) => [kind,
   },
 )
 
+test.for(['queue-full', 'term-changed'] as const)(
+  'a missed mark is told although the owner has read the rights and then refuses as %s',
+  async (why) => {
+    const { world, ben, app, mark } = await scene()
+    const partition = world.node(1).partition(world.groupOf(group).id)
+    const ask = partition.ask.bind(partition)
+    partition.ask = (name, request, sink) => {
+      if (request.kind !== 'changed-members') return ask(name, request, sink)
+      partition.ask = ask
+      // It has stood still between two time slices, or has had no confirmation of its lead in time.
+      ask(name, request, { ...sink, released: () => sink.refused(why) })
+    }
+    await unheard(world, () => mark(ben, 'read', 2))
+    expect(marks(app)).toEqual([[ben.uid, 'read', 2]])
+  },
+)
+
 test('a missed mark comes behind the messages, but not behind a later one of its member', async () => {
   const { world, ben, cem, app, mark } = await scene()
   await unheard(world, async () => {
