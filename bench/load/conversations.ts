@@ -113,7 +113,7 @@ export class Conversations {
     for (const { session } of this.#people) session.destroy()
   }
 
-  /** Keeps in `step` what it waits for: a handover may lose typing, but no message and no stored mark. */
+  /** Keeps in `step` what it waits for: a handover may lose a note, but no message. */
   async #talk([writer, reader]: Chat, body: string, step: { awaited: string }): Promise<void> {
     const began = performance.now()
     const heard = reader.hears(writer, 'data')

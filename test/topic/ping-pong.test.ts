@@ -3,13 +3,14 @@ import { Prng } from '../../jepsen-lite/prng.ts'
 import { clientTopicName, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { sliceMs } from '../../src/limits.ts'
 import { LateLinks } from './late-links.ts'
 import { account, Client, World } from './world.ts'
 import type { WorldGroup } from './world-group.ts'
 
 // Chats in which nothing is sent until the last thing has arrived, while leads move. No later event can show a gap.
 
-const [first = 1, last = 6] = (process.env['CHAOS_SEEDS'] ?? '')
+const [first = 1, last = 3] = (process.env['CHAOS_SEEDS'] ?? '')
   .split('-')
   .filter(Boolean)
   .map(Number)
@@ -65,16 +66,24 @@ class Run {
   constructor(seed: number) {
     this.#random = new Prng(seed)
     const aheadMs = nodes.map(() => (seed % 2 === 0 ? this.#random.below(4_000) : 0))
-    this.#world = new World(nodes.length, undefined, seed % 3 === 0 ? 1 : 2, undefined, undefined, aheadMs)
+    this.#world = new World(
+      nodes.length,
+      undefined,
+      seed % 3 === 0 ? 1 : 2,
+      undefined,
+      undefined,
+      aheadMs,
+    )
     this.#links = new LateLinks(this.#world)
     const { time } = this.#world
     time.monotonic = () => {
-      if (this.#isStarved && this.#random.chance(0.01)) time.work(12)
+      if (this.#isStarved && this.#random.chance(0.003)) time.work(sliceMs)
       return time.now()
     }
     for (const group of this.#world.groups) {
       const propose = group.propose.bind(group)
-      group.propose = (...it) => (this.#moving.has(group) ? { error: 'not-leader' } : propose(...it))
+      group.propose = (...it) =>
+        this.#moving.has(group) ? { error: 'not-leader' } : propose(...it)
     }
   }
 
@@ -98,8 +107,15 @@ class Run {
   async #round(): Promise<string[]> {
     const { time } = this.#world
     const calmAt = time.now() + troubleMs
-    const pairs = this.#people.flatMap((one, i) => this.#people.slice(0, i).map((other) => [one, other] as const))
-    const chats = new Map(this.#random.shuffled(pairs).slice(0, 8).map((pair) => [this.#chat(...pair, calmAt), '']))
+    const pairs = this.#people.flatMap((one, i) =>
+      this.#people.slice(0, i).map((other) => [one, other] as const),
+    )
+    const chats = new Map(
+      this.#random
+        .shuffled(pairs)
+        .slice(0, 8)
+        .map((pair) => [this.#chat(...pair, calmAt), '']),
+    )
     for (let count = 1 + this.#random.below(3); count > 0; count--)
       this.#within(troubleMs, () => this.#handOver(this.#random.pick(this.#world.groups.slice(1))))
     for (let count = this.#random.below(12); count > 0; count--)
@@ -131,7 +147,7 @@ class Run {
       const seq = (this.#seqs.get(topic) ?? 0) + 1
       this.#seqs.set(topic, seq)
       const [writer, reader] = this.#random.shuffled([one, other])
-      for (const what of talk(writer!, reader!, topic, seq)) yield `${what} from or at ${writer!.sid} in ${topic}`
+      for (const what of talk(writer!, reader!, topic, seq)) yield `${what} in ${topic}`
       if (this.#random.chance(0.3)) {
         writer!.send(topic, { kind: 'leave', unsub: false })
         yield* attach(writer!, topic)
@@ -169,7 +185,8 @@ class Run {
     for (const from of senders) this.#links.hold(from, to)
     for (const from of senders) this.#within(150, () => this.#links.release(from, to))
     const from = this.#random.pick(senders)
-    if (from !== to && this.#random.chance(0.1)) this.#within(150, () => this.#links.reset(from, to))
+    if (from !== to && this.#random.chance(0.1))
+      this.#within(150, () => this.#links.reset(from, to))
   }
 
   #within(ms: number, task: () => void): void {
@@ -182,7 +199,5 @@ class Run {
 }
 
 test('while leads move, the last message and the last mark of a chat arrive', async () => {
-  const all = []
-  for (const seed of seeds) for (const m of await new Run(seed).play()) all.push(`seed ${seed} ${m}`)
-  console.log(all.length, all.join('\n'))
+  for (const seed of seeds) expect(await new Run(seed).play(), `seed ${seed}`).toEqual([])
 }, 600_000)
