@@ -16,3 +16,8 @@ export interface NoteCommand {
 export function isTyping(what: string): boolean {
   return (typingWords as readonly string[]).includes(what)
 }
+
+/** True for the signals that lead to a message about the call. */
+export function mayChangeCall({ what, event }: NoteCommand): boolean {
+  return what === 'call' && (event === 'accept' || event === 'hang-up')
+}

@@ -8,6 +8,7 @@ import { keyOf, type Slot } from './entity-cache.ts'
 import type { PartitionMemory } from './entity-memory.ts'
 import type { OwnerError } from '../errors.ts'
 import type { Evaluation, Receipt, Sink } from './evaluation.ts'
+import type { PartitionDeps, PartitionGroup } from './partition-deps.ts'
 import { dueRow, rowKey, stopRow } from './rows.ts'
 import { assert } from '../assert.ts'
 import { limits } from '../limits.ts'
@@ -96,6 +97,20 @@ export function takeRows(slot: Slot, to: Effect[]): number {
     if (numberFromKey(key) % stopEvery === 0) to.push(stopRow(entity))
   }
   return removed
+}
+
+/**
+ * Until a batch closes, a part of its size is an estimate. If that was so wrong that no link could carry the entry, it is
+ * refused here: the partition would commit nothing until it has another leader.
+ */
+export function proposeBatch(
+  { id, group, logger }: PartitionDeps,
+  data: Uint8Array,
+  term: Term,
+): ReturnType<PartitionGroup['propose']> {
+  if (data.length <= limits.maxBatchBytes + limits.maxEntryBytes) return group.propose(data, term)
+  logger.error({ partition: id, bytes: data.length }, 'a batch is larger than an entry')
+  return { error: 'too-large' }
 }
 
 export function refuseAll(releases: readonly Release[], why: OwnerError): void {

@@ -3,7 +3,7 @@ import type { Entity, EntityResult, Env, ChatLimits } from '../chat/entity.ts'
 import { type EntityRequestRow, rowOfRequest } from '../chat/entity-requests.ts'
 import { isTypingOrReceipt, rowOf } from '../chat/verbs.ts'
 import type { Actor, Command, PubCommand } from '../chat/command.ts'
-import { isTyping } from '../chat/note-command.ts'
+import { isTyping, mayChangeCall } from '../chat/note-command.ts'
 import type { TopicEvent } from '../chat/event.ts'
 import type { OutboxItem, Outcome } from '../chat/outcome.ts'
 import { replies } from '../chat/replies.ts'
@@ -138,9 +138,10 @@ export function runEvaluation(
   return { name, kind: 'pub', sink, changes, tooLarge: null, rule }
 }
 
-/** A publish adds its message and some small rows. A note changes a mark. */
+/** A publish adds its message and some small rows. A note changes a mark, unless it stores the invitation to a call again. */
 function changesOf(command: Command): Evaluation<Outcome>['changes'] {
   if (rowOf(command).writes === null) return 'nothing'
+  if (command.kind === 'note' && mayChangeCall(command)) return null
   if (command.kind === 'note') return isTyping(command.what) ? 'nothing' : 128
   if (command.kind !== 'pub') return null
   return Buffer.byteLength(command.content) + (command.head?.length ?? 0) * 3 + 256

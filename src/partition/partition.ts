@@ -7,7 +7,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import { limits } from '../limits.ts'
 import type { Cancel, Clock } from '../ports.ts'
 import type { Entry, Index, RaftId, Term } from '../raft/entry.ts'
-import { OpenBatch, refuseAll, releaseOf, takeRows, ReleaseQueue } from './batch.ts'
+import { OpenBatch, proposeBatch, refuseAll, releaseOf, takeRows, ReleaseQueue } from './batch.ts'
 import { deliveriesOf, type Deliveries } from './deliveries.ts'
 import { encodeEffects } from './effect.ts'
 import { EntityCache, runWaiting, type Slot } from './entity-cache.ts'
@@ -269,7 +269,7 @@ export class Partition {
     }
     if (effects.length === 0) return this.#confirm(batch)
     const data = encodeEffects(effects)
-    const proposed = this.#group.propose(data, this.#term)
+    const proposed = proposeBatch(this.#deps, data, this.#term)
     if ('error' in proposed) {
       // Entities in memory are ahead of the log now. Nothing of this batch was sent anywhere.
       sometimes(true, 'partition: a proposal was refused after evaluation')
