@@ -21,6 +21,9 @@ import type { Turn } from './turn.ts'
 import { isSilenced } from './writers.ts'
 import { limits } from '../limits.ts'
 
+/** Allowed reactions that a refusal names. Above: it leaves the others out. */
+const maxNamed = 32
+
 /** `{set react}`: a member reacts to a message, or takes that back (protocol.md 13.3). */
 export function setReaction(
   t: Turn,
@@ -43,10 +46,7 @@ export function setReaction(
   if (isSilenced(s, member, votes.includes(val)) && !takesBack()) return replies.denied
   const allowed = allowedReactions(s.description.aux, env.limits.reactions)
   if (!isGone && allowed.length === 0) return replies.denied
-  if (!isGone && !allowed.includes(val) && !votes.includes(val)) {
-    const texts = allowed.filter((one) => typeof one === 'string') // admins may write anything
-    return malformedReply(`react.val is one of ${texts.join(' ')}, or ${clearMark} to take it back`)
-  }
+  if (!isGone && !allowed.includes(val) && !votes.includes(val)) return notAmong(allowed)
   const refusal = isGone ? null : refuseToPile(s, env.limits)
   if (refusal !== null) return refusal
   if (!s.rare.reactions.set(seq, actor.uid, isGone ? null : val, s.times.gaps)) {
@@ -61,6 +61,16 @@ export function setReaction(
     d.events.push(pres('watchers', 'react', { ...news, onlyUser, needs: J | R | P }))
   }
   return ok({ mrrid })
+}
+
+/** Admins may write anything into the list. But a refusal is sent however full its link is, so it must be short. */
+function notAmong(allowed: readonly Json[]): CtrlPart {
+  const named = allowed
+    .slice(0, maxNamed)
+    .filter((one) => typeof one === 'string')
+    .filter((one) => one.length <= maxReactionLength)
+  if (allowed.length > maxNamed) named.push('…')
+  return malformedReply(`react.val is one of ${named.join(' ')}, or ${clearMark} to take it back`)
 }
 
 /** `{get react}`: by the numbers of reactions, or by messages. */

@@ -49,6 +49,18 @@ test.each<[string, (client: Client, i: number) => void]>([
   expect(await greedy.ask(group, desc)).toHaveProperty('desc')
 })
 
+test.each([
+  ['one long text', [large]],
+  ['many short ones', Array.from({ length: 8_000 }, (_, i) => `answer ${i}`)],
+])('refused reactions fill no link, although aux.react lists %s', async (_, react) => {
+  const { world, greedy } = await scene()
+  await greedy.ask(group, { kind: 'set', aux: { react } })
+  world.waiting.set(link, crowdedBytes)
+  const wrong: Command = { kind: 'set', react: { seq: 1, val: 'no' } }
+  for (let i = 0; i < 40; i++) expect(await greedy.ask(group, wrong)).toMatchObject({ code: 400 })
+  expect(world.waiting.get(link)! - crowdedBytes).toBeLessThan(large.length)
+})
+
 test('while a link is full nobody reads, but sessions attach, publish and keep their logins', async () => {
   const { world, greedy, other } = await scene()
   world.waiting.set(link, fullBytes + 1)
