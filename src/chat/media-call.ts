@@ -9,6 +9,7 @@ import type { NoteCommand } from './note-command.ts'
 import type { Env } from './entity.ts'
 import type { CallEvent, InfoEvent, TopicEvent } from './event.ts'
 import { mayHaveKey } from './head-keys.ts'
+import { jsonSize } from './json-memory.ts'
 import { acceptable } from './json-merge.ts'
 import type { Member } from './member.ts'
 import { draft, replies } from './replies.ts'
@@ -39,6 +40,13 @@ export interface MediaCall {
   /** Of the message that began it. All messages about the call repeat it. */
   readonly content: string
   readonly mime?: Json
+}
+
+/** Approximate bytes in memory. The caller may have written anything as `mime`. */
+export function callWeight(call: MediaCall | null): number {
+  if (call === null) return 0
+  const { chars, extraBytes } = jsonSize(call.mime)
+  return 2 * call.content.length + chars + extraBytes
 }
 
 type Ending = 'finished' | 'missed' | 'declined' | 'disconnected'

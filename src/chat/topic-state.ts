@@ -13,6 +13,7 @@ import { dueIn, expiredIn, expiryNotice, keptBy } from './expiry.ts'
 import type { Keeping } from './expiry.ts'
 import { Members } from './members.ts'
 import type { Member } from './member.ts'
+import { callWeight } from './media-call.ts'
 import type { MediaCall } from './media-call.ts'
 import type { StoredMessage } from './message-row.ts'
 import { NewMessages } from './new-messages.ts'
@@ -362,7 +363,7 @@ export class TopicState {
     return (
       2_000 +
       this.#descriptionBytes +
-      2 * (this.#call?.content.length ?? 0) +
+      callWeight(this.#call) +
       this.members.weight +
       this.deletions.weight +
       this.producers.weight +

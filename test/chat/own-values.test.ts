@@ -18,11 +18,12 @@ const cut = (text: string): string =>
 const device = (id: string, lang = ''): Device => ({ id, platform: 'web', lang, at: 1, sid: '' })
 
 /** A chat in which a call rings. */
-function ringing(content: string): World {
+function ringing(content: string, mime?: unknown): World {
   const w = people()
   w.limits = { ...w.limits, callTimeoutS: 30 }
   for (const uid of [anna, ben]) w.run(uid, chat, { kind: 'sub' })
-  const outcome = w.run(anna, chat, pub('', { head: '{"webrtc":"started"}', content }))
+  const head = JSON.stringify({ webrtc: 'started', mime })
+  const outcome = w.run(anna, chat, pub('', { head, content }))
   expect(outcome.events.map(({ kind }) => kind)).toContain('invite')
   return w
 }
@@ -80,4 +81,12 @@ test('P10: the devices of a user count for the memory of the cache', () => {
 test('P10: so does the content of a call', () => {
   const weight = (content: string): number => ringing(JSON.stringify(content)).entity(chat).weight()
   expect(weight('x'.repeat(length)) - weight('')).toBeGreaterThanOrEqual(length)
+})
+
+test.for<[string, unknown]>([
+  ['a long text', 'x'.repeat(length)],
+  ['many values', Array.from({ length: 2_000 }, () => ({}))],
+])('a call weighs what its mime takes: %s', ([, mime]) => {
+  const weightWith = (it: unknown): number => ringing('""', it).entity(chat).weight()
+  expect(weightWith(mime) - weightWith(undefined)).toBeGreaterThanOrEqual(length)
 })
