@@ -22,9 +22,10 @@ export function largeBytes(event: Streamed): number {
   const message = event.kind === 'invite' ? event.message : event.kind === 'data' ? event : null
   if (message !== null) bytes = message.content.length + (message.head?.length ?? 0)
   else if (event.kind === 'info' && event.payload !== undefined) {
-    const { payload } = event
+    const { payload, event: name = '' } = event
     bytes = noteBytes.get(event) ?? writeKeptNumbers(payload).length + jsonSize(payload).extraBytes
     noteBytes.set(event, bytes)
+    bytes += name.length
   }
   return bytes > smallBytes ? bytes : 0
 }
