@@ -216,11 +216,13 @@ export class Courier {
         this.#isReading = false
         if (this.isClosed || records.length === 0) return
         if (this.#next !== from) return this.wake() // somebody wants a replay
+        const { waiting } = this.#lines
         for (const record of records) {
           this.#next = record.number + 1
           if (this.receiver.wants(record.event) && !this.#hasPassed(record)) this.#begin(record)
         }
-        this.#changed()
+        // If all have joined lines, the row still says what is owed. It is long while a receiver is away.
+        if (this.#lines.waiting - waiting < records.length) this.#changed()
         this.wake()
       },
       (error: unknown) => this.#broken(error),

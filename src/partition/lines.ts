@@ -7,7 +7,7 @@ const maxWhole = 256
  */
 export class Lines<Delivery extends { readonly number: number }> {
   /** By topic or user, ascending. */
-  readonly #lines = new Map<string, (Delivery | number)[]>()
+  readonly #lines = new Map<string, Line<Delivery | number>>()
   #waiting = 0
   /** None waits below this number. */
   #droppedBefore = 0
@@ -24,13 +24,13 @@ export class Lines<Delivery extends { readonly number: number }> {
 
   /** Of all that wait. */
   get numbers(): number[] {
-    return [...this.#lines.values()].flat().map(numberOf)
+    return [...this.#lines.values()].flatMap(({ all }) => all.map(numberOf))
   }
 
   /** The number of the first in each line that is not empty. */
   get firsts(): Map<string, number> {
     const firsts = new Map<string, number>()
-    for (const [entity, [first]] of this.#lines) {
+    for (const [entity, { first }] of this.#lines) {
       if (first !== undefined) firsts.set(entity, numberOf(first))
     }
     return firsts
@@ -39,13 +39,13 @@ export class Lines<Delivery extends { readonly number: number }> {
   /** True: it waits. False: it is its turn, and the next ones will wait behind it. */
   join(entity: string, delivery: Delivery): boolean {
     const line = this.#lines.get(entity)
-    if (line === undefined) this.#lines.set(entity, [])
+    if (line === undefined) this.#lines.set(entity, new Line())
     else line.push(this.#waiting++ < maxWhole ? delivery : delivery.number)
     return line !== undefined
   }
 
   firstOf(entity: string): Delivery | number | undefined {
-    return this.#lines.get(entity)?.[0]
+    return this.#lines.get(entity)?.first
   }
 
   /** Takes the first out of its line. If there is none, the line ends. */
@@ -60,9 +60,11 @@ export class Lines<Delivery extends { readonly number: number }> {
     if (number <= this.#droppedBefore) return dropped
     this.#droppedBefore = number
     for (const line of this.#lines.values()) {
-      const gone = line.splice(0, countBelow(line, number))
-      dropped.count += gone.length
-      dropped.last = Math.max(dropped.last, numberOf(gone.at(-1) ?? 0))
+      while (line.first !== undefined && numberOf(line.first) < number) {
+        dropped.count++
+        dropped.last = Math.max(dropped.last, numberOf(line.first))
+        line.shift()
+      }
     }
     this.#waiting -= dropped.count
     return dropped
@@ -71,18 +73,48 @@ export class Lines<Delivery extends { readonly number: number }> {
   /** Takes out those from this number on. */
   dropFrom(number: number): void {
     for (const line of this.#lines.values()) {
-      this.#waiting -= line.splice(countBelow(line, number)).length
+      this.#waiting -= line.keep((it) => numberOf(it) < number)
     }
   }
 }
 
-type Numbered = { readonly number: number } | number
+/** First in, first out. `shift` of a long array would move all the others up each time. */
+class Line<Item> {
+  #items: Item[] = []
+  /** So many of them have left. */
+  #gone = 0
 
-function numberOf(it: Numbered): number {
-  return typeof it === 'number' ? it : it.number
+  get first(): Item | undefined {
+    return this.#items[this.#gone]
+  }
+
+  get all(): Item[] {
+    return this.#items.slice(this.#gone)
+  }
+
+  push(item: Item): void {
+    this.#items.push(item)
+  }
+
+  shift(): Item | undefined {
+    const { first } = this
+    if (++this.#gone * 2 >= this.#items.length) this.#set(this.all)
+    return first
+  }
+
+  /** Returns how many others it has taken out. */
+  keep(isKept: (item: Item) => boolean): number {
+    const { all } = this
+    this.#set(all.filter(isKept))
+    return all.length - this.#items.length
+  }
+
+  #set(items: Item[]): void {
+    this.#items = items
+    this.#gone = 0
+  }
 }
 
-function countBelow(line: readonly Numbered[], number: number): number {
-  const index = line.findIndex((it) => numberOf(it) >= number)
-  return index < 0 ? line.length : index
+function numberOf(it: { readonly number: number } | number): number {
+  return typeof it === 'number' ? it : it.number
 }

@@ -1,8 +1,10 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { grpTopic } from '../../src/ids/topic-name.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { Courier, maxInLines, maxOpen } from '../../src/partition/courier.ts'
 import type { NumberedRecord, ReceiverProgress } from '../../src/partition/courier.ts'
+import { Lines } from '../../src/partition/lines.ts'
 import type { EventDelivery, Receiver } from '../../src/partition/receiver.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { seeded } from '../group/virtual-time.ts'
@@ -174,6 +176,36 @@ function drawnWorld(seed: number) {
   return { below, records, pending, accepted, faults, repeated, log, begin, add, step }
 }
 
+/** A courier that has read `count` events, for a hook that never answers. */
+async function withLines(count: number, topicOf: (number: number) => TopicName) {
+  const record = (number: number): NumberedRecord => {
+    return { number, at: 0, entity: topicOf(number), event: { kind: 'end' } }
+  }
+  const log = {
+    next: count + 1,
+    first: 1,
+    read: async (from: number, limit: number) =>
+      Array.from({ length: Math.min(limit, log.next - from) }, (_, n) => record(from + n)),
+    deliver: (it: NumberedRecord) => ({ ...it, id: `${it.number}`, message: async () => null }),
+    idOf: String,
+  }
+  const taken: string[] = []
+  const take: Receiver['take'] = ({ entity }) => new Promise(() => void taken.push(entity))
+  const changed = vi.fn<() => void>()
+  const courier = new Courier({
+    receiver: { ...hook, wants: () => true, take },
+    log,
+    saved: { next: 1, open: [], lost: 0, reported: 0 },
+    logger: silentLogger,
+    lost: { add: () => {} },
+    changed,
+    broken: (error) => expect.unreachable(String(error)),
+  })
+  await courier.resume()
+  await new Promise(setImmediate) // all reads have ended
+  return { courier, log, taken, changed }
+}
+
 test.for([
   ['one topic', 1, 20_000, true],
   ['topics that take turns', maxOpen - 1, 1_000, true],
@@ -181,29 +213,8 @@ test.for([
   ['a topic that fills the lines', 1, maxInLines + 1, false],
 ] as const)('P10: the events of %s wait, and those of another topic come behind', async (row) => {
   const [, topics, count, passes] = row
-  const records = Array.from({ length: count + 1 }, (_, n): NumberedRecord => {
-    const entity = n < count ? grpTopic(6, n % topics) : other
-    return { number: n + 1, at: 0, entity, event: { kind: 'end' } }
-  })
-  const taken: string[] = []
-  const take: Receiver['take'] = ({ entity }) => new Promise(() => void taken.push(entity))
-  const courier = new Courier({
-    receiver: { ...hook, wants: () => true, take },
-    log: {
-      next: count + 2,
-      first: 1,
-      read: async (from, limit) => records.slice(from - 1, from - 1 + limit),
-      deliver: (it) => ({ ...it, id: `${it.number}`, message: async () => null }),
-      idOf: String,
-    },
-    saved: { next: 1, open: [], lost: 0, reported: 0 },
-    logger: silentLogger,
-    lost: { add: () => {} },
-    changed: () => {},
-    broken: (error) => expect.unreachable(String(error)),
-  })
-  await courier.resume()
-  await new Promise(setImmediate) // all reads have ended
+  const topicOf = (n: number) => (n <= count ? grpTopic(6, n % topics) : other)
+  const { courier, taken } = await withLines(count + 1, topicOf)
   expect(taken).toHaveLength(topics + Number(passes))
   expect(taken.includes(other)).toBe(passes)
   expect(courier.status.waiting).toBe(count + 1)
@@ -280,4 +291,29 @@ test('an owner that has not yet read as far as the one before says what was acce
     await new Promise(setImmediate)
   }
   expect(courier.progress.passed).toEqual({ upTo: 1_001, firsts: [[grpTopic(5, 0), maxOpen + 1]] })
+})
+
+test('while the hook is away, events that join their lines cause no row of progress', async () => {
+  const { courier, log, changed } = await withLines(1_000, (n) => grpTopic(6, n % 200))
+  changed.mockClear()
+  log.next++
+  courier.wake()
+  await new Promise(setImmediate)
+  expect(courier.progress.passed?.upTo).toBe(log.next)
+  expect(changed).not.toHaveBeenCalled()
+})
+
+test('a long line takes no more time for each delivery than short ones', () => {
+  const usedBy = (topics: number): number => {
+    const lines = new Lines()
+    const names = Array.from({ length: topics }, (_, n) => grpTopic(6, n))
+    for (let number = 0; number < 100_000; number++) lines.join(names[number % topics]!, { number })
+    const before = process.threadCpuUsage()
+    for (let number = 0; number < 100_000; number++) lines.shift(names[number % topics]!)
+    const { user, system } = process.threadCpuUsage(before)
+    expect(lines.count).toBe(0)
+    return user + system
+  }
+  // Moving all the others up for each takes hundreds of times as long.
+  expect(usedBy(1)).toBeLessThan(20 * usedBy(100))
 })
