@@ -5,7 +5,7 @@ import type { EventDelivery, Errand, Receiver, ReceiverStatus } from './receiver
 
 /** Deliveries of one partition that are handed to a receiver at a time. The others wait on the disk. */
 export const maxOpen = 256
-/** Deliveries that wait in {@link Lines}, 8 bytes each. That is more than a partition keeps by default. Above: all later ones wait on the disk. */
+/** Deliveries that wait in {@link Lines}, about 10 bytes each. That is more than a partition keeps by default. Above: all later ones wait on the disk. */
 export const maxInLines = 262_144
 /** How many open ones operators are shown. */
 const maxShown = 16
