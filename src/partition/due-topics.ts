@@ -8,6 +8,7 @@ import type { PartitionMemory } from './entity-memory.ts'
 import type { Sink } from './evaluation.ts'
 import type { PartitionListener } from './partition-deps.ts'
 import type { PartitionRows } from './partition-rows.ts'
+import { PassingDue } from './passing-due.ts'
 import { dueRange, readDueKey } from './rows.ts'
 
 /** Messages whose topics are asked at a time. The others follow when these have committed. */
@@ -55,6 +56,10 @@ export class DueTopics {
   readonly #failed = new Map<string, number>()
   /** Not null while topics are asked; another one in each term. */
   #round: object | null = null
+  /** Not null while more are due than are asked at a time. */
+  #passing: PassingDue | null = null
+  /** Once for each look of the timer: the search reads many rows. */
+  #mayPass = false
 
   constructor(deps: DueTopicsDeps) {
     this.#deps = deps
@@ -82,6 +87,7 @@ export class DueTopics {
     this.#next = Infinity
     this.#lastIndex = 0
     this.#round = null
+    this.#passing = null
   }
 
   /** A topic has written its rows with that entry. `at`: when it has to send something, ms. */
@@ -92,6 +98,7 @@ export class DueTopics {
 
   look(): void {
     this.#sentNow = 0
+    this.#mayPass = true
     this.#send()
   }
 
@@ -118,11 +125,24 @@ export class DueTopics {
     const { gte, lt } = dueRange(since)
     for (let from = gte; ;) {
       const found = await this.#deps.rows.between(from, lt, { limit })
-      const due = found.map(([key]) => readDueKey(key)).filter(({ name }) => this.#isAsked(name))
-      const last = found.at(-1)
-      if (due.length > 0 || last === undefined || found.length < limit) return due
-      from = keyAfter(last[0])
+      const keys = found.map(([key]) => key).filter(this.#isWanted)
+      const last = found[limit - 1]?.[0]
+      if (keys.length > 0 || last === undefined)
+        return [...keys, ...(await this.#thosePassing(last))].map(readDueKey)
+      from = keyAfter(last)
     }
+  }
+
+  /** `last`: the end of those whose turn it is. Undefined: none waits behind them. */
+  async #thosePassing(last: Uint8Array | undefined): Promise<Uint8Array[]> {
+    const now = this.#deps.clock.now()
+    if (last === undefined || readDueKey(last).at > now) this.#passing = null
+    else if (this.#mayPass) {
+      this.#mayPass = false
+      this.#passing ??= new PassingDue(this.#deps.rows)
+      return this.#passing.next(last, now, dueAtOnce, this.#isWanted)
+    }
+    return []
   }
 
   #ask(found: readonly DueMessage[], round: object): void {
@@ -163,7 +183,9 @@ export class DueTopics {
     this.#wait(afterFailureMs)
   }
 
-  #isAsked(name: string): boolean {
+  /** False for the rows of a topic that is left alone. */
+  readonly #isWanted = (key: Uint8Array): boolean => {
+    const { name } = readDueKey(key)
     const until = this.#failed.get(name)
     if (until === undefined) return true
     if (this.#deps.clock.monotonic() < until) return false

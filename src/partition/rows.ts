@@ -122,6 +122,11 @@ export function readDueKey(key: Uint8Array): { readonly at: number; readonly nam
   return { at: numberFromKey(key.subarray(1)), name: topicFromKey(key.subarray(9), 0) }
 }
 
+/** Whose message it is, as a text that only tells users apart. */
+export function dueAuthorIn(key: Uint8Array): string {
+  return String.fromCharCode(...key.subarray(-16, -8))
+}
+
 /** What a backup holds of a partition: outbox, inbox and all entities. */
 export const backupRange = {
   gte: Uint8Array.of(section.outboxCounter),

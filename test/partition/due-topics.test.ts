@@ -2,11 +2,14 @@ import { expect, test } from 'vitest'
 import type { EntityRequest } from '../../src/chat/ask.ts'
 import { jsonRow, numberKey, rowVersion } from '../../src/chat/row-bytes.ts'
 import { maxSentAtOnce } from '../../src/chat/schedule.ts'
+import { maxScheduled } from '../../src/chat/scheduled.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
+import { userIdFromBytes } from '../../src/ids/user-id.ts'
 import { dueRow, entityKey, rowKey } from '../../src/partition/rows.ts'
-import { topic, uid, withGroup } from './world.ts'
+import { life } from './lives.ts'
+import { actor, topic, uid, withGroup } from './world.ts'
 
 test.for([false, true])(
   'a topic whose messages cannot be read holds up those of others for a minute, and is tried again (one waits for tomorrow: %s)',
@@ -77,4 +80,32 @@ test('unsent messages that have expired go at the pace of sent ones, and hold up
     await it.commit()
   }
   expect(it.told).toContain(`${topic} 2`)
+})
+
+test('whoever has thousands of messages for one moment holds up none of another user', async () => {
+  const it = life({})
+  await it.lead()
+  const sink = { released: () => {}, refused: () => {} }
+  const at = it.time.now() + 1_000
+  const write = async (name: string, author: typeof uid, count: number, time: number) => {
+    it.partition.command(name, { ...actor, uid: author }, { kind: 'sub', create: 'grp' }, sink)
+    await it.pass(0)
+    for (let request = 1; request <= count; request++) {
+      const idempotencyKey = { key: String(request).padStart(16, '0'), request }
+      const message = { at: time, head: null, content: '"later"', idempotencyKey }
+      it.partition.ask(name, { kind: 'schedule', uid: author, ...message }, sink)
+    }
+    await it.pass(0)
+  }
+  const many = Array.from({ length: 45 }, (_, n) => grpTopic(1, n + 1))
+  for (const name of many) await write(name, uid, maxScheduled, at)
+  const [amid, behind] = [grpTopic(2, 1), grpTopic(2, 2)]
+  await write(amid, userIdFromBytes(numberKey(1)), 1, at + 95)
+  await write(behind, userIdFromBytes(numberKey(2)), maxScheduled, at + 1_000)
+  await it.pass(1_500)
+  expect(await it.count(amid)).toBe(1)
+  await it.pass(3_000)
+  expect(await it.count(behind)).toBe(maxScheduled)
+  await it.pass(6_000)
+  for (const name of many) expect(await it.count(name)).toBe(maxScheduled)
 })
