@@ -29,12 +29,18 @@ export interface CodeMessage extends Proved {
   readonly lang: string
 }
 
+/** The session that asks for a code: its language, and its network address. */
+export interface CodeAsker {
+  readonly lang: string
+  readonly address: string
+}
+
 /** Brings codes to people, by e-mail and the like. */
 export interface CodeSender {
   /** The methods that it knows: `email`, `tel`. */
   readonly methods: readonly string[]
-  /** Takes the message, and delivers it soon. False: too many wait. */
-  send(message: CodeMessage): boolean
+  /** Takes the message, and delivers it soon. `network`: the address of whoever asked. False: too many wait. */
+  send(message: CodeMessage, network: string): boolean
   /** Messages that it has taken, and has neither delivered nor given up. Missing: it keeps none. */
   readonly open?: number
   /** The node stops: each message has one more attempt, without a pause. */
@@ -144,7 +150,7 @@ export class Codes {
   async set(
     { uid, level, serial, limit }: Pick<Person, 'uid' | 'level' | 'serial' | 'limit'>,
     cred: CredBody,
-    lang: string,
+    asker: CodeAsker,
   ): Promise<Refusal | null> {
     const meth = cred.meth ?? ''
     if (!this.#deps.sender.methods.includes(meth))
@@ -158,18 +164,22 @@ export class Codes {
     if (cred.resp) return this.confirm({ uid, serial }, meth, cred.resp)
     const address = normalAddress(meth, cred.val ?? '')
     if (address === null) return malformed(`val is no address for ${meth}`)
-    return (await this.refuseTaken([address], uid)) ?? this.begin(uid, address, lang)
+    return (await this.refuseTaken([address], uid)) ?? this.begin(uid, address, asker)
   }
 
   /** Sends a code that proves the address. */
-  begin(uid: UserId, address: Proved, lang: string): Promise<Refusal | null> {
-    return this.#sendRationed(uid, { ...address, purpose: 'proof', lang })
+  begin(uid: UserId, address: Proved, asker: CodeAsker): Promise<Refusal | null> {
+    return this.#sendRationed(
+      uid,
+      { ...address, purpose: 'proof', lang: asker.lang },
+      asker.address,
+    )
   }
 
   /** The user cannot log in before they answer, and perhaps the last code was lost. */
-  async again(uid: UserId, meth: string, lang: string): Promise<void> {
+  async again(uid: UserId, meth: string, asker: CodeAsker): Promise<void> {
     const val = await this.#deps.topics.ask(uid, { kind: 'code-pending', meth })
-    if (typeof val === 'string') await this.begin(uid, { meth, val }, lang)
+    if (typeof val === 'string') await this.begin(uid, { meth, val }, asker)
   }
 
   /** The user answers with the code: the address is theirs from now on. */
@@ -215,7 +225,7 @@ export class Codes {
     if (address === null) return malformed(`this is no address for ${meth}`)
     const { clock, logger, owed } = this.#deps
     if (!this.#resets.admits(network, clock.monotonic())) return refusal('rate-limited')
-    const sent = this.#sendReset(address, lang)
+    const sent = this.#sendReset(address, network, lang)
     const ended = owed?.until(sent, { request: 'code-create', entity: '' }) ?? sent
     ended.catch((error: unknown) => {
       logger.error({ error: String(error) }, 'a code for a new password could not be sent')
@@ -223,12 +233,12 @@ export class Codes {
     return null
   }
 
-  async #sendReset(address: Proved, lang: string): Promise<void> {
+  async #sendReset(address: Proved, network: string, lang: string): Promise<void> {
     const uid = await this.#deps.topics.ask(nameOf(address.meth, address.val), {
       kind: 'name-find',
     })
     if (typeof uid !== 'string') return
-    await this.#sendRationed(uid as UserId, { ...address, purpose: 'reset', lang })
+    await this.#sendRationed(uid as UserId, { ...address, purpose: 'reset', lang }, network)
   }
 
   /**
@@ -272,16 +282,24 @@ export class Codes {
    * Nobody can have an address flooded with codes, not even by many accounts. Its ration comes first, because a code that
    * is stored can be guessed at. A code that the account refuses does not count, or one account could use it up.
    */
-  async #sendRationed(uid: UserId, message: Omit<CodeMessage, 'code'>): Promise<Refusal | null> {
+  async #sendRationed(
+    uid: UserId,
+    message: Omit<CodeMessage, 'code'>,
+    network: string,
+  ): Promise<Refusal | null> {
     const target = `${message.purpose} ${message.meth}:${message.val}`
     if (!this.#targets.admits(target, this.#deps.clock.monotonic())) return refusal('rate-limited')
-    const why = await this.#send(uid, message)
+    const why = await this.#send(uid, message, network)
     if (why?.error === 'rate-limited' || why?.error === 'denied') this.#targets.giveBack(target)
     return why
   }
 
   /** For a password the account chooses between a short code and a long one. */
-  async #send(uid: UserId, message: Omit<CodeMessage, 'code'>): Promise<Refusal | null> {
+  async #send(
+    uid: UserId,
+    message: Omit<CodeMessage, 'code'>,
+    network: string,
+  ): Promise<Refusal | null> {
     const { purpose, meth, val } = message
     const { fixedCode, topics, sender } = this.#deps
     const short = fixedCode || randomDigits(digits[purpose])
@@ -295,7 +313,7 @@ export class Codes {
     if (created === 'too-many') return refusal('rate-limited')
     if (created !== 'ok' && created !== 'long') return refusal('denied')
     const code = created === 'long' ? long : short
-    return sender.send({ ...message, code }) ? null : refusal('queue-full')
+    return sender.send({ ...message, code }, network) ? null : refusal('queue-full')
   }
 }
 

@@ -1,14 +1,14 @@
 import { tlsCureFor } from '../config/tls-cure.ts'
 import { requestTo } from '../config/url-password.ts'
-import { Pauses } from '../limits.ts'
+import { FairQueue, Pauses, Shares } from '../limits.ts'
 import type { CodeMessage, CodeSender } from '../session/codes.ts'
 import type { Logger, Metrics, Timers } from '../ports.ts'
 import type { CodeSettings } from './settings.ts'
 import { textFor } from './texts.ts'
 
-/** Messages of one method that are neither taken nor given up. Above: refused, and the user is told to try again. */
+/** Messages of one method that are neither taken nor given up; of one network address as many as are free. Above: refused, and the user is told to try again. */
 const maxOpen = 1_000
-/** Messages of one method on their way at the same time. */
+/** Messages of one method on their way at the same time. The others wait, and network addresses take turns. */
 const atOnce = 4
 /** Pauses before the further attempts, ms. After the last one the message is given up. */
 const pausesMs = [5_000, 30_000]
@@ -19,6 +19,8 @@ const mailMs = 60_000
 
 interface Waiting {
   readonly message: CodeMessage
+  /** The address of whoever asked for it. */
+  readonly network: string
   readonly tries: number
 }
 
@@ -28,10 +30,11 @@ type Deliver = (message: CodeMessage) => Promise<unknown>
 /** One method: its mail server or webhook may be down or slow without the other one. */
 interface Way {
   readonly deliver: Deliver
-  readonly queue: Waiting[]
+  readonly queue: FairQueue<string>
   /** Messages that are neither taken nor given up. */
   open: number
-  running: number
+  /** The same by network address. */
+  readonly shares: Shares
 }
 
 /** Sends codes by the methods of the settings, a few at a time, and tries again when a server does not take them. */
@@ -59,8 +62,7 @@ export class CodePost implements CodeSender {
     if (settings.email !== undefined)
       ways.push(['email', byMail(settings, settings.email, deps.timers)])
     if (settings.tel !== undefined) ways.push(['tel', byWebhook(settings, settings.tel)])
-    const idle = { open: 0, running: 0 }
-    this.#ways = new Map(ways.map(([method, deliver]) => [method, { deliver, queue: [], ...idle }]))
+    this.#ways = new Map(ways.map(([method, deliver]) => [method, wayOf(deliver)]))
     this.methods = [...this.#ways.keys()]
   }
 
@@ -68,11 +70,12 @@ export class CodePost implements CodeSender {
     return [...this.#ways.values()].reduce((sum, way) => sum + way.open, 0)
   }
 
-  send(message: CodeMessage): boolean {
+  send(message: CodeMessage, network: string): boolean {
     const way = this.#ways.get(message.meth)
-    if (way === undefined || way.open >= maxOpen) return false
+    if (way === undefined || !way.shares.admits(network, maxOpen - way.open)) return false
     way.open++
-    this.#enqueue(way, { message, tries: 0 })
+    way.shares.take(network)
+    this.#enqueue(way, { message, network, tries: 0 })
     return true
   }
 
@@ -81,29 +84,16 @@ export class CodePost implements CodeSender {
   }
 
   #enqueue(way: Way, waiting: Waiting): void {
-    way.queue.push(waiting)
-    this.#next(way)
-  }
-
-  #next(way: Way): void {
-    while (way.running < atOnce) {
-      const waiting = way.queue.shift()
-      if (waiting === undefined) return
-      way.running++
-      void this.#attempt(way, waiting).then(() => {
-        way.running--
-        this.#next(way)
-      })
-    }
+    way.queue.add(waiting.network, (done) => void this.#attempt(way, waiting).then(done))
   }
 
   /** Never rejects. The log names neither the code nor the address, and so no texts of errors. */
-  async #attempt(way: Way, { message, tries }: Waiting): Promise<void> {
+  async #attempt(way: Way, { message, network, tries }: Waiting): Promise<void> {
     const isLast = this.#pauses.areOver
     try {
       await way.deliver(message)
       this.#count.sent.add()
-      way.open--
+      leave(way, network)
     } catch (error) {
       this.#count.failed.add()
       const { responseCode, status, originalCode, code, cause, name } = error as Failure
@@ -115,10 +105,22 @@ export class CodePost implements CodeSender {
       else this.#logger.warn(facts, 'a code could not be sent')
       const pauseMs = isLast ? undefined : pausesMs[tries]
       // From 500 on, a mail server says that it never will take this message.
-      if (pauseMs === undefined || Number(responseCode) >= 500) way.open--
-      else this.#pauses.after(pauseMs, () => this.#enqueue(way, { message, tries: tries + 1 }))
+      if (pauseMs === undefined || Number(responseCode) >= 500) leave(way, network)
+      else
+        this.#pauses.after(pauseMs, () =>
+          this.#enqueue(way, { message, network, tries: tries + 1 }),
+        )
     }
   }
+}
+
+function wayOf(deliver: Deliver): Way {
+  return { deliver, queue: new FairQueue(atOnce, { set() {} }), open: 0, shares: new Shares() }
+}
+
+function leave(way: Way, network: string): void {
+  way.open--
+  way.shares.leave(network)
 }
 
 /** What says why nobody took a message: the answer of a mail server or of a webhook, or what is wrong with the connection. */

@@ -245,7 +245,9 @@ describe('an existing account', () => {
       fixedCode: '',
     })
     const cred = { meth: 'email', val: 'a@b.com' }
-    expect(await codes.set({ uid: kim, level: 'auth', serial: 7 }, cred, '')).toMatchObject({
+    expect(
+      await codes.set({ uid: kim, level: 'auth', serial: 7 }, cred, { lang: '', address: '' }),
+    ).toMatchObject({
       error: 'denied',
     })
     const whole = await loggedIn(edge, 'kim')
@@ -260,7 +262,11 @@ describe('an existing account', () => {
     const deps = { topics: edge.topics, clock, logger: silentLogger, sender }
     const codes = new Codes({ ...deps, required: [], fixedCode: '' })
     const answer = (serial: number) =>
-      codes.set({ uid: ann, level: 'auth', serial }, { meth: 'email', resp: '123456' }, '')
+      codes.set(
+        { uid: ann, level: 'auth', serial },
+        { meth: 'email', resp: '123456' },
+        { lang: '', address: '' },
+      )
     expect(await answer(7)).toMatchObject({ error: 'not-found' }) // the code is looked for
     expect(await answer(6)).toMatchObject({ error: 'denied' })
   })
@@ -271,7 +277,11 @@ describe('an existing account', () => {
     const topics = { ask: async () => 'usrAAAAAAAAAAE', order: async () => 'ok' } as never
     const rest = { clock, logger: silentLogger, required: [], fixedCode: '' }
     const codes = new Codes({ topics, sender, ...rest })
-    await codes.begin('usrAAAAAAAAAAE' as never, { meth: 'email', val: 'a@b.com' }, '')
+    await codes.begin(
+      'usrAAAAAAAAAAE' as never,
+      { meth: 'email', val: 'a@b.com' },
+      { lang: '', address: '' },
+    )
     codes.beginReset('basic:email:a@b.com', '192.0.2.7', '')
     await expect.poll(() => sent.map(({ length }) => length)).toEqual([6, 9])
   })

@@ -208,7 +208,10 @@ const holderIn = (w: World) => w.ask('nam:email:shared@b.com', { kind: 'name-fin
 async function prove(w: World, uid: typeof anna, beforeProof = (): unknown => null) {
   const { codes } = nodeOf(w, ({ kind }) => kind === 'proof-add' && beforeProof())
   const who = { uid, level: 'auth', serial: 1 } as const
-  return (await codes.set(who, shared, '')) ?? codes.confirm(who, 'email', '123456')
+  return (
+    (await codes.set(who, shared, { lang: '', address: '' })) ??
+    codes.confirm(who, 'email', '123456')
+  )
 }
 
 test.each([
@@ -235,7 +238,7 @@ test('a proved address is not taken over, not even while its user is suspended',
   const w = await annasWorld()
   w.account(ben)
   const { codes } = nodeOf(w)
-  await codes.begin(ben, shared, '')
+  await codes.begin(ben, shared, { lang: '', address: '' })
   await prove(w, anna)
   w.ask(anna, { kind: 'set-state', state: 'susp' })
   const answer = await codes.confirm({ uid: ben, serial: 1 }, 'email', '123456')

@@ -27,7 +27,9 @@ test.for([{ level: 'anon' }, { limit: 1 }])(
     Object.assign(session, lesser)
     expect(await change(':another one')).toMatchObject({ error: 'denied' })
     const cred = { meth: 'email', val: 'other@b.com' }
-    expect(await codes.set(session as never, cred, '')).toMatchObject({ error: 'denied' })
+    expect(await codes.set(session as never, cred, { lang: '', address: '' })).toMatchObject({
+      error: 'denied',
+    })
     expect([passwordIn(w, 'anna'), mailed]).toEqual(['first', []])
   },
 )

@@ -27,7 +27,7 @@ export async function annasWorld(login = 'anna', shadowed = true): Promise<World
   await new Promise<void>((sent) => {
     const { codes } = nodeOf(w, undefined, sent)
     void codes
-      .begin(anna, { meth: 'email', val: 'a@b.com' }, '')
+      .begin(anna, { meth: 'email', val: 'a@b.com' }, { lang: '', address: '' })
       .then(() => codes.confirm({ uid: anna, serial: 1 }, 'email', '123456'))
       .then(() => codes.beginReset('basic:email:a@b.com', '192.0.2.7', ''))
   })

@@ -54,7 +54,11 @@ async function race(
 ): Promise<string[] | null> {
   const w = await annasWorld('anna', false)
   if (way === 'root') addRoot(w)
-  await nodeOf(w).codes.begin(anna, { meth: 'email', val: 'thief@b.com' }, '')
+  await nodeOf(w).codes.begin(
+    anna,
+    { meth: 'email', val: 'thief@b.com' },
+    { lang: '', address: '' },
+  )
   if (isLate) w.late.add(anna)
   const thief = stepwise(w, thefts[theft]!)
   const reset = stepwise<unknown>(w, ({ resets }) => resets[way]())

@@ -178,7 +178,9 @@ describe('the first code', () => {
     const w = new World()
     const { codes, signUp, mailed } = nodeOf(w)
     w.account(anna)
-    await Promise.all(Array.from({ length: 30 }, () => codes.begin(anna, hers, '')))
+    await Promise.all(
+      Array.from({ length: 30 }, () => codes.begin(anna, hers, { lang: '', address: '' })),
+    )
     expect(mailed).toHaveLength(5)
     await signUp(hers.val)
     expect(mailed).toHaveLength(6)
@@ -189,14 +191,14 @@ describe('the first code', () => {
     const { codes, signUp, mailed } = nodeOf(w)
     for (const uid of [anna, ben, carl, userIdFromHalves(0, 55)]) {
       w.account(uid)
-      for (let n = 0; n < 5; n++) await codes.begin(uid, hers, '')
+      for (let n = 0; n < 5; n++) await codes.begin(uid, hers, { lang: '', address: '' })
     }
     await signUp(hers.val)
     expect(mailed).toHaveLength(20)
     const answer = () => codes.confirm({ uid: dora, serial: 1 }, 'email', '123456')
     expect(await answer()).not.toBeNull()
     w.now += 60_000
-    await nodeOf(w).codes.again(dora, 'email', '')
+    await nodeOf(w).codes.again(dora, 'email', { lang: '', address: '' })
     expect(await answer()).toBeNull()
   })
 

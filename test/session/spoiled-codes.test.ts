@@ -100,7 +100,7 @@ test('accounts that wait to prove the same address keep no code for a password a
     const uid = userIdFromHalves(1, n + 1)
     w.account(uid)
     for (let sent = 0; sent < 5; sent++)
-      await codes.begin(uid, { meth: 'email', val: 'a@b.com' }, '')
+      await codes.begin(uid, { meth: 'email', val: 'a@b.com' }, { lang: '', address: '' })
   }
   await ask()
   expect(mails.slice(19).map(({ purpose }) => purpose)).toEqual(['proof', 'reset'])

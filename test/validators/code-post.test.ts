@@ -1,7 +1,7 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { SMTPServer } from 'smtp-server'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { CodeMessage } from '../../src/session/codes.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
@@ -18,6 +18,8 @@ const message: CodeMessage = {
   code: '042042',
   lang: 'de-AT',
 }
+
+const network = '192.0.2.1'
 
 interface Mail {
   readonly to: readonly string[]
@@ -60,9 +62,9 @@ test('a code goes by e-mail, in the language of the user; who is refused is not 
   const texts = { fr: { proof: { subject: 'Bonjour {code}', text: '{code}' } } }
   const post = new CodePost({ email, texts }, deps(counts))
   expect(post.methods).toEqual(['email'])
-  post.send({ ...message, val: 'nobody@example.org' })
-  post.send(message)
-  post.send({ ...message, lang: 'fr' })
+  post.send({ ...message, val: 'nobody@example.org' }, network)
+  post.send(message, network)
+  post.send({ ...message, lang: 'fr' }, network)
   await until('both mails', () => mails.length === 2)
   const german = mails.find(({ text }) => text.includes('Subject: Ihr Code: 042042'))
   expect(german?.to).toEqual(['anna@example.org'])
@@ -88,7 +90,10 @@ test.for([
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const { port } = server.address() as AddressInfo
   const tel = { webhook: `http://${user}127.0.0.1:${port}/sms`, headers }
-  new CodePost({ tel }, deps(new Map())).send({ ...message, meth: 'tel', val: '+49301234567' })
+  new CodePost({ tel }, deps(new Map())).send(
+    { ...message, meth: 'tel', val: '+49301234567' },
+    network,
+  )
   await until('the request', () => heard.length === 1)
   expect(heard[0]).toEqual([
     sent,
@@ -117,9 +122,10 @@ test('a webhook that does not answer does not keep mails waiting, and the log sa
   const email = { smtp: mail.url, from: 'Chat <chat@example.org>' }
   const tel = { webhook: `http://127.0.0.1:${port}/sms` }
   const post = new CodePost({ email, tel }, { ...deps(new Map()), logger })
-  for (let i = 0; i < 10; i++) post.send({ ...message, meth: 'tel', val: `+4930123456${i}` })
+  for (let i = 0; i < 10; i++)
+    post.send({ ...message, meth: 'tel', val: `+4930123456${i}` }, network)
   await until('a slow webhook', () => asked === 5)
-  post.send(message)
+  post.send(message, network)
   await until('the mail', () => mails.length === 1)
   expect(logged).toEqual([{ method: 'tel', status: 402, tries: 0 }])
   server.closeAllConnections()
@@ -141,7 +147,7 @@ test('mails that the server has not taken in a minute make way for others', asyn
   const [counts, timers] = [new Map<string, number>(), new VirtualTime()]
   const email = { smtp: `smtp://127.0.0.1:${port}`, from: 'chat@example.org' }
   const post = new CodePost({ email }, { ...deps(counts), timers })
-  for (let i = 0; i < 5; i++) post.send({ ...message, val: `${i}@example.org` })
+  for (let i = 0; i < 5; i++) post.send({ ...message, val: `${i}@example.org` }, network)
   await until('all connections', () => asked.length === 4)
   // By the library's own clock the server has not been silent for long.
   timers.advance(60_000)
@@ -158,7 +164,7 @@ test('the log tells a mail server with a certificate of its own from one that is
     new Promise<object>((warn) => {
       const own = { timers: new VirtualTime(), logger: { ...silentLogger, warn } }
       const email = { smtp: url, from: 'chat@example.org' }
-      new CodePost({ email }, { ...deps(new Map()), ...own }).send(message)
+      new CodePost({ email }, { ...deps(new Map()), ...own }).send(message, network)
     })
   expect(await logged(smtp)).toHaveProperty('cure', expect.stringContaining('NODE_EXTRA_CA_CERTS'))
   expect(await logged(smtp.replace('smtp', 'smtps'))).toHaveProperty(
@@ -176,7 +182,7 @@ test('when the node stops, a code that waits for its next attempt has its last o
   const tel = { webhook: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }
   const [counts, timers] = [new Map<string, number>(), new VirtualTime()]
   const post = new CodePost({ tel }, { ...deps(counts), timers })
-  post.send({ ...message, meth: 'tel', val: '+49301234567' })
+  post.send({ ...message, meth: 'tel', val: '+49301234567' }, network)
   await until('the refusal', () => counts.get('codes_failed_total') === 1)
   post.hurry()
   await until('the end', () => post.open === 0)
@@ -191,11 +197,32 @@ test('a code that is under way when the node stops has a last attempt, too, and 
   const lines: string[] = []
   const logger = { ...silentLogger, warn: (_: object, line: string) => void lines.push(line) }
   const post = new CodePost({ tel }, { ...deps(new Map()), timers: new VirtualTime(), logger })
-  post.send({ ...message, meth: 'tel', val: '+49301234567' })
+  post.send({ ...message, meth: 'tel', val: '+49301234567' }, network)
   post.hurry()
   await until('the end', () => post.open === 0)
   expect(lines).toEqual([
     'a code could not be sent',
     'the stop gives up a code that could not be sent',
   ])
+})
+
+test('whoever asks for codes without end keeps those of another address neither waiting nor out', async () => {
+  const timers = new VirtualTime()
+  const asked: string[] = []
+  const slowWebhook = vi.spyOn(globalThis, 'fetch').mockImplementation(async (request) => {
+    const { to } = (await (request as Request).json()) as { to: string }
+    asked.push(to)
+    await new Promise<void>((resolve) => timers.after(1_000, resolve))
+    return new Response(null, { status: 204 })
+  })
+  onTestFinished(() => slowWebhook.mockRestore())
+  const tel = { webhook: 'http://127.0.0.1:1' }
+  const post = new CodePost({ tel }, { ...deps(new Map()), timers })
+  const send = (val: string, from: string) => post.send({ ...message, meth: 'tel', val }, from)
+  for (let n = 0; n < 1_000; n++) send(`+4930${n}`, '192.0.2.66')
+  expect(send('+49401', network)).toBe(true)
+  await until('the first ones', () => asked.length === 4)
+  timers.advance(1_000)
+  await until('the next ones', () => asked.length === 8)
+  expect(asked).toContain('+49401')
 })

@@ -141,7 +141,7 @@ async function addCredentials(
 ): Promise<Refusal | void> {
   const { codes } = deps
   for (const one of cred ?? []) {
-    const why = await codes?.set(session, one ?? {}, session.lang)
+    const why = await codes?.set(session, one ?? {}, session)
     if (why !== null) return why ?? malformed('no codes are sent here, so no address can be proved')
   }
   session.reply(id, undefined, 200, 'ok')
@@ -258,10 +258,11 @@ async function madeBefore(
 }
 
 /** The account appears a moment after the answer. It knows its addresses, so a later login sends a code that is refused now. */
-function sendCodes({ deps, lang }: Session, uid: UserId, addresses: readonly Proved[]): void {
+function sendCodes(session: Session, uid: UserId, addresses: readonly Proved[]): void {
+  const { deps } = session
   const work = async (): Promise<void> => {
     if (!(await cardSoon(forRequest(deps), uid, 0))) return
-    for (const address of addresses) await deps.codes?.begin(uid, address, lang)
+    for (const address of addresses) await deps.codes?.begin(uid, address, session)
   }
   deps.owed.until(work(), { request: 'code-create', entity: uid }).catch((error: unknown) => {
     deps.logger.error({ error: String(error) }, 'codes for a new account could not be sent')

@@ -68,7 +68,7 @@ async function logIn(
 /** What the user still has to prove, after the codes that came with the login; and which of these was refused, and why. */
 async function unprovedAfter(
   deps: RequestDeps,
-  { lang }: Session,
+  session: Session,
   who: Person,
   answers: readonly Maybe<CredBody>[],
 ): Promise<{ cred: string[]; what?: string; reason?: Json }> {
@@ -78,7 +78,7 @@ async function unprovedAfter(
   let refused = {}
   for (const meth of stillUnproved(deps, who)) {
     const code = answers.find((it) => it?.meth === meth)?.resp
-    const work = code ? codes.confirm(who, meth, code) : codes.again(who.uid, meth, lang)
+    const work = code ? codes.confirm(who, meth, code) : codes.again(who.uid, meth, session)
     const said = await inTime<Refusal | null | void>(deps, work)
     const why = code && said === undefined ? refusal('no-answer') : said
     if (why !== null) cred.push(meth)

@@ -61,7 +61,7 @@ async function setCredential(
   const { topics } = session.deps
   const isOwn = address.from === session && topics.isAttached(session.sid, address.topic)
   if (!isOwn) return refusal('denied')
-  const why = await forRequest(session.deps).codes?.set(session, body.cred ?? {}, session.lang)
+  const why = await forRequest(session.deps).codes?.set(session, body.cred ?? {}, session)
   if (why !== null) return why ?? malformed('no codes are sent here, so no address can be proved')
   session.reply(body.id ?? undefined, body.topic ?? undefined, 200, 'ok')
 }
