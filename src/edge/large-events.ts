@@ -1,3 +1,4 @@
+import type { InfoEvent } from '../chat/event.ts'
 import { jsonSize } from '../chat/json-memory.ts'
 import type { MemoryShare } from '../limits.ts'
 import { writeKeptNumbers } from '../wire/exact-numbers.ts'
@@ -21,13 +22,17 @@ export function largeBytes(event: Streamed): number {
   let bytes = 0
   const message = event.kind === 'invite' ? event.message : event.kind === 'data' ? event : null
   if (message !== null) bytes = message.content.length + (message.head?.length ?? 0)
-  else if (event.kind === 'info' && event.payload !== undefined) {
-    const { payload, event: name = '' } = event
-    bytes = noteBytes.get(event) ?? writeKeptNumbers(payload).length + jsonSize(payload).extraBytes
-    noteBytes.set(event, bytes)
-    bytes += name.length
-  }
+  else if (event.kind === 'info') bytes = (event.event?.length ?? 0) + payloadBytes(event)
   return bytes > smallBytes ? bytes : 0
+}
+
+function payloadBytes(note: InfoEvent): number {
+  const { payload } = note
+  if (payload === undefined) return 0
+  const bytes =
+    noteBytes.get(note) ?? writeKeptNumbers(payload).length + jsonSize(payload).extraBytes
+  noteBytes.set(note, bytes)
+  return bytes
 }
 
 /**

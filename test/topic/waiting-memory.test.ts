@@ -170,15 +170,18 @@ test('few large notes wait behind a catch-up, and a topic that is left gives the
   }
 })
 
-test('a note is also large by the name of its event', async () => {
-  const { world, writer } = await scene()
-  const held = followStream(world)
-  await missOne(world, writer)
-  const event = 'x'.repeat(240_000)
-  for (let i = 0; i < 30; i++)
-    writer.send(group, { kind: 'note', what: 'data', seq: 1, event, payload: 1 })
-  expect(await held()).toBe(1 + 5)
-})
+test.each([1, 0])(
+  'a note with the payload %i is also large by the name of its event',
+  async (payload) => {
+    const { world, writer } = await scene()
+    const held = followStream(world)
+    await missOne(world, writer)
+    const event = 'x'.repeat(240_000)
+    for (let i = 0; i < 30; i++)
+      writer.send(group, { kind: 'note', what: 'data', seq: 1, event, payload })
+    expect(await held()).toBe(1 + 5)
+  },
+)
 
 test('few large messages wait for the answer to a {sub}, and all arrive', async () => {
   const { world, writer, reader } = await scene()
