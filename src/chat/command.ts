@@ -131,7 +131,7 @@ export interface UserCard extends Readonly<ShownColumns> {
   /** As in the account. Missing: 0, or a node up to 0.3.15 has answered. */
   readonly leap?: number
 }
-/** Null: there is no such user. */
+/** Null: there is no such user. Only edges up to 0.4.8 send their columns to an owner. */
 export type UserCards = Readonly<Record<UserId, UserCard | null>>
 
 /** Unique tags, and the epoch of their holder in which they are claimed. It ends when the holder gives a tag or a claim up. */

@@ -1,8 +1,11 @@
 import { J, parseMode } from '../chat/access-mode.ts'
 import type { EntityResponse, EntityRequest } from '../chat/ask.ts'
-import type { Command, UserCards, UserCard } from '../chat/command.ts'
+import { putColumns, shownColumns } from '../chat/columns.ts'
+import type { Command, Json, UserCards, UserCard } from '../chat/command.ts'
+import type { ReplyPart } from '../chat/outcome.ts'
 import { p2pName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import type { AnswerMessage } from '../wire/topic-messages.ts'
 
 /**
  * Asks an entity, wherever it lives. Undefined if no answer comes in time. `until`: the deadline,
@@ -92,4 +95,32 @@ export class Cards {
 export function approaches(command: Command): boolean {
   if (command.kind === 'sub') return parseMode(command.mode ?? '') !== 0
   return command.kind === 'set' && ((parseMode(command.sub?.mode ?? '') ?? J) & J) !== 0
+}
+
+/**
+ * The command as its owner gets it: with cards that have no columns. No rule decides by those, they may take a megabyte, and a
+ * request is sent however full its link is (P10).
+ */
+export function withBareCards(command: Command): Command {
+  if (!('facts' in command)) return command
+  const facts = Object.entries(command.facts ?? {}).map(([uid, card]) => {
+    const bare = card && { ...card }
+    for (const name of shownColumns) delete bare?.[name]
+    return [uid, bare] as const
+  })
+  return { ...command, facts: Object.fromEntries(facts) as UserCards }
+}
+
+/** Gives the description of another user the columns that its owner did not get. */
+export function withColumnsOfCard(command: Command, answer: AnswerMessage): AnswerMessage {
+  if (command.kind !== 'get' || command.facts === undefined) return answer
+  const [card] = Object.values(command.facts)
+  const parts = answer[3].map((part): ReplyPart => {
+    if (!card || part.kind !== 'meta' || part.part !== 'desc') return part
+    const value = { ...(part.value as { [key: string]: Json }) }
+    putColumns(value, card, shownColumns)
+    return { ...part, value }
+  })
+  const [kind, call, ts, , ...rest] = answer
+  return [kind, call, ts, parts, ...rest]
 }

@@ -13,6 +13,7 @@ import { limits, MemoryShare } from '../limits.ts'
 import type { OutboxMessage } from '../chat/outcome.ts'
 import type { Clock, Logger, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
+import { answerWork } from './answer-work.ts'
 import type { Attachment } from './attachment.ts'
 import { KeptPages } from './kept-pages.ts'
 import { LargeEvents } from './large-events.ts'
@@ -311,13 +312,14 @@ export class Hub implements Topics {
   ): Promise<EntityResponse | Unanswered> {
     // A link would change half a character. The owner would then refuse for another partition, and name that one's owner.
     const entity = name.replace(/\p{Surrogate}/gu, '\ufffd')
-    const { requestDeadlineMs } = limits
-    const forMs = until === undefined ? requestDeadlineMs : until - this.#clock.monotonic()
+    const forMs = until === undefined ? limits.requestDeadlineMs : until - this.#clock.monotonic()
     return new Promise((resolve) => {
       const caller: OwnerCaller = {
         make: (call, _isDoubtful, term) => [topicKinds.entityRequest, call, entity, ask, term],
         answered: (m, _isLast, isDoubtful) => {
-          if (m[0] === topicKinds.entityResponse) resolve(isDoubtful ? inDoubt(ask, m[2]) : m[2])
+          if (m[0] !== topicKinds.entityResponse) return 'done'
+          if (payer !== undefined) this.debts.charge(payer, answerWork(ask, m[2]), false)
+          resolve(isDoubtful ? inDoubt(ask, m[2]) : m[2])
           return 'done'
         },
         failed: (why) => resolve(new Unanswered(why)),

@@ -2,7 +2,7 @@ import type { PageMessage } from '../wire/topic-messages.ts'
 import type { MessageSearch } from './message-search.ts'
 import type { Steps } from './long-answers.ts'
 import { refusalIn } from './reads.ts'
-import type { FirstPage } from './reads.ts'
+import type { FirstPage, HistoryPage } from './reads.ts'
 import { ctrlMessage, noOwnerMessage, replyMessage } from './render.ts'
 import { ServerMessage } from './server-message.ts'
 
@@ -21,7 +21,7 @@ export async function* findMessageAt(
   const { to, ts, asked } = search
   const page = await first()
   if (page === undefined) return yield [noOwnerMessage(to, ts)]
-  const kept = page === 'dropped' ? undefined : page.messages[0]
+  const kept = page === 'dropped' ? undefined : paidNewest(search, page)
   const last = kept ?? (await newestBefore(search, asked.before ?? 0))
   if (last instanceof ServerMessage) return yield [last]
   if (last === null || last[2] < time) return yield [ctrlMessage(to, 204, ts, { what: 'data' })]
@@ -48,18 +48,25 @@ export async function* findMessageAt(
 
 /** The newest message below `before` that the reader may see. Null: there is none. Otherwise the error with which the answer ends. */
 async function newestBefore(
-  { to, ts, asked, more }: MessageSearch,
+  search: MessageSearch,
   before: number,
 ): Promise<PageMessage | null | ServerMessage> {
+  const { to, ts, asked, more } = search
   for (let removed = 0; removed <= maxRemoved; removed++) {
     const answer = await more({ ...asked, before })
     if (answer === undefined) break
     const refusal = refusalIn(answer)
     if (refusal !== undefined) return replyMessage(to, refusal, ts)
-    const message = answer.page?.messages[0]
+    const message = answer.page && paidNewest(search, answer.page)
     const named = answer.parts.find((part) => part.kind === 'history')?.ranges[0]
     if (message !== undefined || named === undefined) return message ?? null
     before = named[0] // its row was removed after the topic had named it
   }
   return noOwnerMessage(to, ts)
+}
+
+/** The client gets none of these messages, but each has come whole. */
+function paidNewest({ charge }: MessageSearch, page: HistoryPage): PageMessage | undefined {
+  for (const [, , , head, content] of page.messages) charge(1, (head?.length ?? 0) + content.length)
+  return page.messages[0]
 }

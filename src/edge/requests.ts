@@ -15,7 +15,7 @@ import { Answering } from './answering.ts'
 import type { AnsweringDeps } from './answering.ts'
 import type { Attachment } from './attachment.ts'
 import type { Calls, OwnerCaller } from './calls.ts'
-import { approaches, Cards } from './cards.ts'
+import { approaches, Cards, withBareCards, withColumnsOfCard } from './cards.ts'
 import type { AskEntity } from './cards.ts'
 import type { AnswerMessage } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
@@ -103,7 +103,7 @@ export class Requests {
         call,
         request.topic,
         actorOf(from, request, place === true || awaited !== null),
-        awaited?.command ?? marked(command, isDoubtful || isDoubted),
+        awaited?.command ?? marked(withBareCards(command), isDoubtful || isDoubted),
         limits.historyPageBytes,
         term,
       ],
@@ -145,7 +145,7 @@ export class Requests {
         if (history !== undefined) awaited = new AwaitedPage(history, isDeleted, this.#pages)
         // Apps believe what comes last, and ask only for deletions behind the highest number that they know.
         if (change !== undefined || command.kind === 'sub') from.sendKept?.()
-        this.#answered(from, request, place, m, awaited, done, until)
+        this.#answered(from, request, place, withColumnsOfCard(command, m), awaited, done, until)
         change?.end(m[3].some((part) => part.kind === 'ctrl' && part.code === 200))
         return history === undefined ? 'done' : 'more'
       },
