@@ -13,6 +13,7 @@ export const killWhileTold: Scene = {
   async play(stage) {
     const { world, context, owner, others } = stage
     const receiver = hearEvents(context)
+    const [second] = (await stage.topicOfEachPartition()).values()
     const writer = stage.actor(others[0])
     await stage.ownerLeads()
     await stage.store(writer)
@@ -21,7 +22,8 @@ export const killWhileTold: Scene = {
     await stage.store(writer)
     await until('the hook has refused an event', () => receiver.turnedAway > 0)
     const { last } = await stage.ownerLeads()
-    await stage.store(writer)
+    // An event that only waits behind another one of its topic is no progress.
+    await stage.store(writer, second)
     // Two more entries: the message, and the progress of the hook.
     await until('the progress is stored', async () => {
       const now = await stage.replica(owner)
