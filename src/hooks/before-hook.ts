@@ -5,7 +5,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Clock, Counter, Logger, Metrics, Timers } from '../ports.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
 import { measure, membersOf } from '../wire/json-text.ts'
-import { bodyText, messageText, topicNames } from './event-body.ts'
+import { bodyLimitCure, bodyText, messageText, topicNames } from './event-body.ts'
 import { HttpSender } from './http-sender.ts'
 import { secretsOf } from './settings.ts'
 import type { HookSettings } from './settings.ts'
@@ -102,6 +102,7 @@ export class BeforeHook {
         withinMs: deadlineMs,
         maxAnswerBytes,
       })
+      if (status === 413) return this.#tooLarge(body)
       if (status < 200 || status >= 300) throw new Error(`it answered ${status}`)
       return verdictOf(said, command)
     } catch (error) {
@@ -110,6 +111,16 @@ export class BeforeHook {
       this.#logger.warn({ why, onFailure }, 'the hook did not decide about a message')
       return onFailure === 'accept' ? { kind: 'accept', command } : this.#unknown()
     }
+  }
+
+  /** Whatever `onFailure` says: the sender has chosen the size, and could so get any message past the hook. */
+  #tooLarge(body: string): HookVerdict {
+    this.#failed.add()
+    this.#logger.warn(
+      { bytes: Buffer.byteLength(body), cure: bodyLimitCure },
+      'a message was refused, because it is too large for the hook',
+    )
+    return { kind: 'refuse', reason: 'the message is too large to be checked' }
   }
 
   /** The sender gets 503. */

@@ -5,6 +5,9 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { EventDelivery, Loss } from '../partition/receiver.ts'
 import type { HookEvents } from './settings.ts'
 
+/** For a hook that answers 413. */
+export const bodyLimitCure = 'let the hook take bodies of twice max-message-size'
+
 /** Under which name of the settings an event falls. */
 export function groupOf(event: DeliveryEvent): HookEvents {
   switch (event.kind) {
@@ -40,6 +43,16 @@ export async function eventBody(delivery: EventDelivery): Promise<string> {
     case 'account':
       return bodyText(`${groupOf(event)}.${event.what}`, at, { user: entity })
   }
+}
+
+/** Stands for a message that is too large for the hook. Null: the event is no message. */
+export function omittedBody({ entity, at, event }: EventDelivery): string | null {
+  if (event.kind !== 'message') return null
+  return bodyText('message.omitted', at, {
+    ...topicNames(entity),
+    seq: event.seq,
+    from: event.from,
+  })
 }
 
 export function lossBody({ count }: Loss, at: number): string {

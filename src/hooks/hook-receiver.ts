@@ -2,7 +2,7 @@ import type { DeliveryEvent } from '../chat/delivery-event.ts'
 import { asError } from '../errors.ts'
 import type { EventDelivery, Errand, Loss, Receiver } from '../partition/receiver.ts'
 import type { Counter, Histogram, Logger, Metrics, Random, Timers } from '../ports.ts'
-import { eventBody, groupOf, lossBody } from './event-body.ts'
+import { bodyLimitCure, eventBody, groupOf, lossBody, omittedBody } from './event-body.ts'
 import { HttpSender, isRefusing } from './http-sender.ts'
 import type { HttpAnswer, PostOptions } from './http-sender.ts'
 import { LateMessages } from './late-messages.ts'
@@ -35,7 +35,20 @@ export interface HookDeps extends LateMessagesDeps {
   readonly metrics: Metrics
 }
 
-type Attempt = { readonly why: string; readonly isRefusal: boolean } | null
+interface Failure {
+  readonly why: string
+  /** `too-large`: a refusal for its size that is meant to last. */
+  readonly kind: 'failed' | 'refused' | 'too-large'
+}
+
+/** What is sent until the hook accepts it. */
+interface Letter {
+  readonly id: string
+  readonly body: () => Promise<string>
+  /** A short body that may go in its place, or null. */
+  readonly standIn: () => string | null
+  readonly mayGiveUp: boolean
+}
 
 /**
  * Sends events to the operator's URL, signed as Standard Webhooks asks. An event that is not accepted is sent again
@@ -84,14 +97,16 @@ export class HookReceiver implements Receiver {
   async take(delivery: EventDelivery, errand: Errand): Promise<boolean> {
     const message = () => this.#late.messageOf(delivery)
     const body = () => eventBody({ ...delivery, message })
-    const isTaken = await this.#bring(delivery.id, body, errand, true)
+    const standIn = () => omittedBody(delivery)
+    const isTaken = await this.#bring({ id: delivery.id, body, standIn, mayGiveUp: true }, errand)
     if (isTaken) this.#lag.observe(Math.max(0, this.#deps.clock.now() - delivery.at) / 1_000)
     return isTaken
   }
 
   async lost(loss: Loss, errand: Errand): Promise<void> {
     const body = lossBody(loss, this.#deps.clock.now())
-    await this.#bring(loss.id, async () => body, errand, false)
+    const letter = { id: loss.id, body: async () => body, standIn: () => null, mayGiveUp: false }
+    await this.#bring(letter, errand)
   }
 
   close(): void {
@@ -99,12 +114,7 @@ export class HookReceiver implements Receiver {
     this.#sender.close()
   }
 
-  async #bring(
-    id: string,
-    body: () => Promise<string>,
-    errand: Errand,
-    mayGiveUp: boolean,
-  ): Promise<boolean> {
+  async #bring(letter: Letter, errand: Errand): Promise<boolean> {
     const { clock } = this.#deps
     let kind: Try = 'first'
     let refusals = 0
@@ -115,7 +125,7 @@ export class HookReceiver implements Receiver {
     for (let tries = 0; errand.isWanted && !this.#pacer.isClosed; tries++) {
       await this.#pacer.enter(kind, undefined, tries)
       if (this.#pacer.isClosed) break
-      const text = await ifWanted(body, errand).catch((error: unknown) => {
+      const text = await ifWanted(letter.body, errand).catch((error: unknown) => {
         this.#pacer.leave(kind, 'unused')
         throw error
       })
@@ -123,17 +133,18 @@ export class HookReceiver implements Receiver {
         this.#pacer.leave(kind, 'unused')
         break
       }
-      const failure = await this.#attempt(id, text, kind)
+      const failure = await this.#attempt(letter.id, text, kind)
       if (failure === null) return true
       kind = 'retry'
       errand.failed(failure.why)
+      if (failure.kind === 'too-large' && (await this.#takesStandIn(letter, errand))) return false
       // A hook that accepts others is there, so the reason may lie in this event.
       if (this.#pacer.accepted > accepted) {
         accepted = this.#pacer.accepted
         if (failures++ === 0) firstAt = clock.monotonic()
-        if (failure.isRefusal) refusals++
+        if (failure.kind !== 'failed') refusals++
         const isOld = clock.monotonic() - firstAt >= maxFailingMs
-        if (mayGiveUp && (refusals >= maxRefusals || isOld)) return false
+        if (letter.mayGiveUp && (refusals >= maxRefusals || isOld)) return false
       }
       await this.#pacer.rest(pauseMs)
       pauseMs = Math.min(retryMs[1], pauseMs * 2)
@@ -141,8 +152,27 @@ export class HookReceiver implements Receiver {
     return false
   }
 
+  /** True: the hook works, and knows what it has missed. The rest of the topic need not wait for further refusals. */
+  async #takesStandIn(letter: Letter, errand: Errand): Promise<boolean> {
+    const body = letter.standIn()
+    if (body === null) return false
+    await this.#pacer.enter('retry')
+    if (this.#pacer.isClosed) return false
+    if (!errand.isWanted) {
+      this.#pacer.leave('retry', 'unused')
+      return false
+    }
+    // Another id, or a program would take the whole message of a replay for a repetition.
+    if ((await this.#attempt(`${letter.id}-omitted`, body, 'retry')) !== null) return false
+    this.#deps.logger.warn(
+      { id: letter.id, cure: `${bodyLimitCure}; then: flotilla hooks replay` },
+      'a message was omitted, because it is too large for the hook',
+    )
+    return true
+  }
+
   /** Never rejects. Null: accepted. */
-  async #attempt(id: string, body: string, kind: Try): Promise<Attempt> {
+  async #attempt(id: string, body: string, kind: Try): Promise<Failure | null> {
     const { url, headers = {} } = this.#settings
     const signed = signedHeaders(secretsOf(this.#settings), id, this.#deps.clock.now(), body)
     try {
@@ -153,12 +183,13 @@ export class HookReceiver implements Receiver {
         this.#note(null)
         return null
       }
-      const isRefusal = isRefusing(status)
-      this.#pacer.leave(kind, isRefusal ? 'refused' : 'failed', retryAfterMs)
-      return this.#failure(`it answered ${status}`, isRefusal)
+      const outcome = isRefusing(status) ? 'refused' : 'failed'
+      this.#pacer.leave(kind, outcome, retryAfterMs)
+      const isTooLarge = status === 413 && retryAfterMs === null
+      return this.#failure(`it answered ${status}`, isTooLarge ? 'too-large' : outcome)
     } catch (error) {
       this.#pacer.leave(kind, 'failed')
-      return this.#failure(asError(error).message, false)
+      return this.#failure(asError(error).message, 'failed')
     }
   }
 
@@ -174,12 +205,12 @@ export class HookReceiver implements Receiver {
     return posted.finally(() => this.#sending.delete(own))
   }
 
-  #failure(why: string, isRefusal: boolean): Attempt {
+  #failure(why: string, kind: Failure['kind']): Failure {
     // A node that stops breaks off its requests. The hook is not to blame.
-    if (this.#pacer.isClosed) return { why, isRefusal }
+    if (this.#pacer.isClosed) return { why, kind }
     this.#failed.add()
     this.#note(why)
-    return { why, isRefusal }
+    return { why, kind }
   }
 
   /** One line when the hook begins to fail, and one when it accepts again. */

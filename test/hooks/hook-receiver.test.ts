@@ -128,6 +128,30 @@ test('events that always get 500 hold up no others', async () => {
   receiver.close()
 })
 
+test.for([
+  { why: 'it takes nothing in its place', forNotice: 413, retryAfterMs: null },
+  { why: 'it asks for a later try', forNotice: 204, retryAfterMs: 1_000 },
+])('a message that is too large for the hook is kept if $why', async (it) => {
+  const time = new VirtualTime()
+  using post = vi.spyOn(HttpSender.prototype, 'post')
+  post.mockImplementation(async (_url, { headers }) => {
+    if (headers['webhook-id'] !== 'long')
+      return { status: it.forNotice, retryAfterMs: null, body: '' }
+    const status = time.monotonic() < 600_000 ? 413 : 204
+    return { status, retryAfterMs: it.retryAfterMs, body: '' }
+  })
+  const receiver = new HookReceiver(
+    { url: '', secret: 'whsec_AAAA' },
+    { clock: time, timers: time, random: seeded(1), logger: silentLogger, metrics: noMetrics, ask },
+  )
+  const event = { kind: 'message', seq: 1, from: '' } as const
+  const errand = { isWanted: true, failed: () => undefined }
+  const taken = receiver.take({ ...delivery('long'), event }, errand)
+  await time.advance(700_000)
+  expect(await taken).toBe(true)
+  receiver.close()
+})
+
 test('Retry-After beside a 2xx pauses nothing', async () => {
   using post = vi.spyOn(HttpSender.prototype, 'post')
   post.mockResolvedValue({ status: 200, retryAfterMs: 60_000, body: '' })

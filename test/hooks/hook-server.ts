@@ -24,6 +24,8 @@ export class HookServer implements AsyncDisposable {
   readonly events: HookEvent[] = []
   /** Requests, whatever they were answered. */
   requests = 0
+  /** A longer body gets 413, as from a web framework. */
+  maxBytes = Infinity
   answer: (event: HookEvent, headers: IncomingHttpHeaders) => HookAnswer = () => 204
   readonly #server: Server
 
@@ -43,6 +45,7 @@ export class HookServer implements AsyncDisposable {
       request.on('end', () => {
         made.requests++
         const body = Buffer.concat(chunks).toString('utf8')
+        if (Buffer.byteLength(body) > made.maxBytes) return void response.writeHead(413).end()
         const headers = request.headers as Record<string, string>
         const id = headers['webhook-id']!
         const said = webhook.verify(body, headers) as Omit<HookEvent, 'id'>
