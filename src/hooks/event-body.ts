@@ -6,7 +6,7 @@ import type { EventDelivery, Loss } from '../partition/receiver.ts'
 import type { HookEvents } from './settings.ts'
 
 /** For a hook that answers 413. */
-export const bodyLimitCure = 'let the hook take bodies of twice max-message-size'
+export const bodyLimitCure = 'let the hook take larger bodies (docs/integrating.md says how large)'
 
 /** Under which name of the settings an event falls. */
 export function groupOf(event: DeliveryEvent): HookEvents {
