@@ -275,7 +275,7 @@ function protocolsOf({
 function codeSenderOf({ config, node }: ClientSideDeps): CodeSender | undefined {
   const { 'code-delivery': path, 'debug-code': debugCode } = config.options
   // Everybody knows the code.
-  if (debugCode !== 0) return { methods: ['email', 'tel'], send: () => true }
+  if (debugCode !== 0) return { methods: ['email', 'tel'], send() {} }
   if (path === '') return undefined
   const logger = node.logger.child({ room: 'validators' })
   return new CodePost(readCodeSettings(path), { ...node, logger })

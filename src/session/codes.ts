@@ -39,8 +39,13 @@ export interface CodeAsker {
 export interface CodeSender {
   /** The methods that it knows: `email`, `tel`. */
   readonly methods: readonly string[]
-  /** Takes the message, and delivers it soon. `network`: the address of whoever asked. False: too many wait. */
-  send(message: CodeMessage, network: string): boolean
+  /**
+   * Keeps a place for a message until the result is called. `network`: the address of whoever asked. Null: too many wait.
+   * Missing: there is room for all.
+   */
+  hold?(meth: string, network: string): (() => void) | null
+  /** Takes a message for which a place is held, and delivers it soon. */
+  send(message: CodeMessage, network: string): void
   /** Messages that it has taken, and has neither delivered nor given up. Missing: it keeps none. */
   readonly open?: number
   /** The node stops: each message has one more attempt, without a pause. */
@@ -281,6 +286,7 @@ export class Codes {
   /**
    * Nobody can have an address flooded with codes, not even by many accounts. Its ration comes first, because a code that
    * is stored can be guessed at. A code that the account refuses does not count, or one account could use it up.
+   * The place in the line comes first, too: a stored code ends the one before, and no other replaces a long one. So it must be sent.
    */
   async #sendRationed(
     uid: UserId,
@@ -288,10 +294,17 @@ export class Codes {
     network: string,
   ): Promise<Refusal | null> {
     const target = `${message.purpose} ${message.meth}:${message.val}`
-    if (!this.#targets.admits(target, this.#deps.clock.monotonic())) return refusal('rate-limited')
-    const why = await this.#send(uid, message, network)
-    if (why?.error === 'rate-limited' || why?.error === 'denied') this.#targets.giveBack(target)
-    return why
+    const { sender, clock } = this.#deps
+    const leave = sender.hold?.(message.meth, network)
+    if (leave === null) return refusal('queue-full')
+    try {
+      if (!this.#targets.admits(target, clock.monotonic())) return refusal('rate-limited')
+      const why = await this.#send(uid, message, network)
+      if (why?.error === 'rate-limited' || why?.error === 'denied') this.#targets.giveBack(target)
+      return why
+    } finally {
+      leave?.()
+    }
   }
 
   /** For a password the account chooses between a short code and a long one. */
@@ -312,8 +325,8 @@ export class Codes {
     if (created instanceof Unanswered) return refusal(created.why)
     if (created === 'too-many') return refusal('rate-limited')
     if (created !== 'ok' && created !== 'long') return refusal('denied')
-    const code = created === 'long' ? long : short
-    return sender.send({ ...message, code }, network) ? null : refusal('queue-full')
+    sender.send({ ...message, code: created === 'long' ? long : short }, network)
+    return null
   }
 }
 

@@ -31,7 +31,7 @@ type Deliver = (message: CodeMessage) => Promise<unknown>
 interface Way {
   readonly deliver: Deliver
   readonly queue: FairQueue<string>
-  /** Messages that are neither taken nor given up. */
+  /** Messages that are being made, or are neither taken nor given up. */
   open: number
   /** The same by network address. */
   readonly shares: Shares
@@ -70,13 +70,17 @@ export class CodePost implements CodeSender {
     return [...this.#ways.values()].reduce((sum, way) => sum + way.open, 0)
   }
 
-  send(message: CodeMessage, network: string): boolean {
-    const way = this.#ways.get(message.meth)
-    if (way === undefined || !way.shares.admits(network, maxOpen - way.open)) return false
-    way.open++
-    way.shares.take(network)
+  hold(meth: string, network: string): (() => void) | null {
+    const way = this.#ways.get(meth)
+    if (way === undefined || !way.shares.admits(network, maxOpen - way.open)) return null
+    enter(way, network)
+    return () => leave(way, network)
+  }
+
+  send(message: CodeMessage, network: string): void {
+    const way = this.#ways.get(message.meth)!
+    enter(way, network)
     this.#enqueue(way, { message, network, tries: 0 })
-    return true
   }
 
   hurry(): void {
@@ -116,6 +120,11 @@ export class CodePost implements CodeSender {
 
 function wayOf(deliver: Deliver): Way {
   return { deliver, queue: new FairQueue(atOnce, { set() {} }), open: 0, shares: new Shares() }
+}
+
+function enter(way: Way, network: string): void {
+  way.open++
+  way.shares.take(network)
 }
 
 function leave(way: Way, network: string): void {

@@ -1,17 +1,22 @@
 import { expect, test } from 'vitest'
 import type { EntityRequest } from '../../src/chat/ask.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
-import { silentLogger } from '../../src/ports.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { Codes } from '../../src/session/codes.ts'
-import type { CodeMessage } from '../../src/session/codes.ts'
+import type { CodeMessage, CodeSender } from '../../src/session/codes.ts'
 import { isRefusal } from '../../src/session/refusal.ts'
+import { CodePost } from '../../src/validators/code-post.ts'
 import { anna } from '../chat/world.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 import { annasWorld } from './login-scene.ts'
 
 const minute = 60_000
 
 /** A stranger knows Anna's address, and has any number of network addresses. `changed`: what the owner of her account gets. */
-async function scene(changed = (request: EntityRequest): EntityRequest[] => [request]) {
+async function scene(
+  changed = (request: EntityRequest): EntityRequest[] => [request],
+  hold: NonNullable<CodeSender['hold']> = () => () => {},
+) {
   const w = await annasWorld()
   w.now += 60 * minute
   const order = async (name: string, request: EntityRequest) =>
@@ -23,7 +28,7 @@ async function scene(changed = (request: EntityRequest): EntityRequest[] => [req
     topics: { ask: order, order },
     clock: { now: () => w.now, monotonic: () => w.now },
     logger: silentLogger,
-    sender: { methods: ['email'], send: (mail) => mails.push(mail) > 0 },
+    sender: { methods: ['email'], hold, send: (mail) => mails.push(mail) > 0 },
     required: [],
     fixedCode: '',
   })
@@ -104,4 +109,20 @@ test('accounts that wait to prove the same address keep no code for a password a
   }
   await ask()
   expect(mails.slice(19).map(({ purpose }) => purpose)).toEqual(['proof', 'reset'])
+})
+
+test('a stranger whose network has no place in the line has no code stored that is never sent', async () => {
+  const deps = { timers: new VirtualTime(), logger: silentLogger, metrics: noMetrics }
+  const post = new CodePost({ tel: { webhook: 'http://127.0.0.1:1' } }, deps)
+  const { codes, mails, ask, works, attack } = await scene(undefined, (_meth, network) =>
+    post.hold('tel', network),
+  )
+  await attack(5)
+  while (post.hold('tel', 'flood') !== null);
+  const flooded = post.open
+  for (let n = 0; n < 3; n++) codes.beginReset('basic:email:a@b.com', 'flood', '')
+  await new Promise(setImmediate)
+  expect(mails).toHaveLength(5)
+  await ask()
+  expect([mails.length, await works(), post.open]).toEqual([6, true, flooded])
 })

@@ -218,7 +218,13 @@ test('whoever asks for codes without end keeps those of another address neither 
   onTestFinished(() => slowWebhook.mockRestore())
   const tel = { webhook: 'http://127.0.0.1:1' }
   const post = new CodePost({ tel }, { ...deps(new Map()), timers })
-  const send = (val: string, from: string) => post.send({ ...message, meth: 'tel', val }, from)
+  const send = (val: string, from: string): boolean => {
+    const leave = post.hold('tel', from)
+    if (leave === null) return false
+    post.send({ ...message, meth: 'tel', val }, from)
+    leave()
+    return true
+  }
   for (let n = 0; n < 1_000; n++) send(`+4930${n}`, '192.0.2.66')
   expect(send('+49401', network)).toBe(true)
   await until('the first ones', () => asked.length === 4)
