@@ -130,7 +130,7 @@ export class Attachment implements Reader, KnownReader {
   /** Keeps an event for later. Returns false if the session is live and must get the event now. */
   hold(event: TopicEvent): boolean {
     if (this.#held === null) return false
-    const bytes = largeBytes(event)
+    const bytes = isDeletion(event) ? 0 : largeBytes(event)
     if (bytes > 0 && this.#heldBytes >= maxHeldBytes) return true
     this.#heldBytes += bytes
     this.#held.push(event)

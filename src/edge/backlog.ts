@@ -1,4 +1,5 @@
 import type { DataEvent, EvictEvent, ModesEvent, PresEvent, TopicEvent } from '../chat/event.ts'
+import type { UserId } from '../ids/user-id.ts'
 import type { MemberModes } from '../wire/topic-messages.ts'
 import { each, infoKey, passing } from './news-key.ts'
 
@@ -8,8 +9,19 @@ interface PassedEvent {
   readonly seq: number
 }
 
+/** `since`: the first of its transactions, if it lists several. */
+type Deletion = PresEvent & { readonly what: 'del'; readonly since?: number }
+
+/** The delete transactions from `since` to `last`, for whose ranges there was no room. The owner is asked for them. */
+export interface UnlistedDeletion {
+  readonly kind: 'unlisted'
+  readonly since: number
+  readonly last: number
+  readonly onlyUser: UserId | undefined
+}
+
 /** What the stream of a topic brings, and what waits at its proxy while missed messages are fetched. */
-export type Streamed = TopicEvent | PassedEvent
+export type Streamed = TopicEvent | Deletion | PassedEvent | UnlistedDeletion
 
 /** Events that wait while missed messages are fetched. Above: the whole gap is fetched once more. */
 export const maxBacklog = 20_000
@@ -70,7 +82,7 @@ function isMessage(event: Streamed): event is DataEvent | PassedEvent {
   return event.kind === 'data' || event.kind === 'passed'
 }
 
-export function isDeletion(event: Streamed): event is PresEvent & { readonly what: 'del' } {
+export function isDeletion(event: Streamed): event is Deletion {
   return event.kind === 'pres' && event.what === 'del'
 }
 

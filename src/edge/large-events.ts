@@ -2,7 +2,7 @@ import type { InfoEvent } from '../chat/event.ts'
 import { jsonSize } from '../chat/json-memory.ts'
 import type { MemoryShare } from '../limits.ts'
 import { writeKeptNumbers } from '../wire/exact-numbers.ts'
-import { isNews } from './backlog.ts'
+import { isDeletion, isNews } from './backlog.ts'
 import type { Streamed } from './backlog.ts'
 
 /** Events up to this size are bounded by their number alone, bytes. */
@@ -14,15 +14,19 @@ const ownBytes = 64 * 1024
 /** Events that the number of a message overtakes to join an earlier one. Above: it waits by itself. */
 const maxOvertaken = 1_024
 
+/** A range of a deletion in memory, bytes. */
+const rangeBytes = 48
+
 /** A note may wait for many sessions, and is weighed once. */
 const noteBytes = new WeakMap<Streamed, number>()
 
-/** About the memory of a large message, note or invitation to a call, bytes. 0 for all other events. */
+/** About the memory of a large message, note, deletion or invitation to a call, bytes. 0 for all other events. */
 export function largeBytes(event: Streamed): number {
   let bytes = 0
   const message = event.kind === 'invite' ? event.message : event.kind === 'data' ? event : null
   if (message !== null) bytes = message.content.length + (message.head?.length ?? 0)
   else if (event.kind === 'info') bytes = (event.event?.length ?? 0) + payloadBytes(event)
+  else if (isDeletion(event)) bytes = (event.delseq?.length ?? 0) * rangeBytes
   return bytes > smallBytes ? bytes : 0
 }
 
@@ -37,7 +41,8 @@ function payloadBytes(note: InfoEvent): number {
 
 /**
  * The large events in all backlogs of a node have one bound. Above it only the number of a large message waits, so the message is
- * fetched in its place (P4). A large note or invitation is dropped.
+ * fetched in its place (P4). So it is with the number of a large deletion, but watchers do not hear of that. A large note or
+ * invitation is dropped.
  */
 export class LargeEvents {
   readonly #memory: MemoryShare
@@ -57,7 +62,7 @@ export class LargeEvents {
       if (bytes > 0) this.#count(proxy, withIt)
       return
     }
-    if (bytes > 0) return event.kind === 'data' ? addNumber(backlog, event.seq) : undefined
+    if (bytes > 0) return addInPlaceOf(backlog, event)
     // Watchers get the news when the messages are fetched.
     const last = backlog.at(-1)
     const isCovered = last?.kind === 'passed' && isNews(event) && (event.seq ?? 0) <= last.seq
@@ -75,6 +80,13 @@ export class LargeEvents {
     if (bytes === 0) this.#bytes.delete(proxy)
     else this.#bytes.set(proxy, bytes)
   }
+}
+
+function addInPlaceOf(backlog: Streamed[], event: Streamed): void {
+  if (event.kind === 'data') return addNumber(backlog, event.seq)
+  if (!isDeletion(event) || event.to !== 'attached') return
+  const { clear: last = 0, since = last, onlyUser } = event
+  backlog.push({ kind: 'unlisted', since, last, onlyUser })
 }
 
 /** Each number costs a call, and a topic that brings more than one in that time would never catch up. So numbers are joined. */

@@ -6,6 +6,7 @@ import { FairQueue } from '../limits.ts'
 import type { EndTask } from '../limits.ts'
 import type { Metrics, Timers } from '../ports.ts'
 import type { MemberModes } from '../wire/topic-messages.ts'
+import type { UnlistedDeletion } from './backlog.ts'
 import type { Calls } from './calls.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 import { readAs, usualPage } from './reads.ts'
@@ -33,8 +34,8 @@ interface Lost {
 type Listed = { readonly clear: number; readonly delseq: readonly SeqRange[] }
 
 /**
- * Tells attached sessions of deletions whose news were lost with a link or an owner. Stock apps would never learn of them: they
- * ask only for what is behind the last deletion that they have heard of.
+ * Tells attached sessions of deletions whose news were lost with a link or an owner, or had no room to wait. Stock apps would never learn of
+ * them: they ask only for what is behind the last deletion that they have heard of.
  */
 export class LostDeletions {
   readonly #deps: LostDeletionsDeps
@@ -66,6 +67,11 @@ export class LostDeletions {
     }
   }
 
+  fetch(proxy: ProxyTopic, { since, last, onlyUser }: UnlistedDeletion): void {
+    for (const uid of onlyUser === undefined ? proxy.sessions.users() : [onlyUser])
+      this.#add({ proxy, uid, since, last })
+  }
+
   #add(lost: Lost): void {
     const ofTopic = this.#lost.get(lost.proxy) ?? new Map<UserId, Lost>()
     const earlier = ofTopic.get(lost.uid)
@@ -87,11 +93,18 @@ export class LostDeletions {
     this.#queue.add(lost.proxy.partition, (done) => this.#ask(lost, done))
   }
 
+  #askLater(lost: Lost): void {
+    this.#deps.timers.after(askAgainMs, () => this.#enqueue(lost))
+  }
+
   #ask(lost: Lost, done: EndTask): void {
     const { proxy, uid, since, last } = lost
-    const attachment = proxy.sessions.ofUser(uid).find(({ live }) => live)
+    const attachments = proxy.sessions.ofUser(uid)
+    const attachment = attachments.find(({ live }) => live)
     if (attachment === undefined) {
-      this.#remove(lost)
+      // The answer to a session that enters may be older than the deletion.
+      if (attachments.length > 0) this.#askLater(lost)
+      else this.#remove(lost)
       return done()
     }
     const { subscriber, asChan } = attachment
@@ -99,11 +112,10 @@ export class LostDeletions {
     const query = { what: ['del'], del: { since } } as const
     readAs(this.#deps.calls, reader, query, usualPage, (answer) => {
       done()
-      if (answer === null)
-        return void this.#deps.timers.after(askAgainMs, () => this.#enqueue(lost))
+      if (answer === null) return this.#askLater(lost)
       const [part] = answer.parts
       // Otherwise there are none, or the user may not read any more.
-      const clear = part?.kind === 'meta' ? tell(lost, part.value as unknown as Listed) : 0
+      const clear = part?.kind === 'meta' ? tell(lost, since, part.value as unknown as Listed) : 0
       // A list may be cut, and more may have been lost meanwhile.
       if (lost.since === since) lost.since = clear >= since ? clear + 1 : last + 1
       if (lost.since <= lost.last) this.#enqueue(lost)
@@ -113,8 +125,8 @@ export class LostDeletions {
 }
 
 /** Returns the last transaction of the list. The news wait behind a catch-up, which also brings what is deleted only for this user. */
-function tell({ proxy, uid }: Lost, { clear, delseq }: Listed): number {
+function tell({ proxy, uid }: Lost, since: number, { clear, delseq }: Listed): number {
   const whom = { to: 'attached', onlyUser: uid, needs: R, anyOf: 0 } as const
-  proxy.receive({ kind: 'pres', what: 'del', clear, delseq, ...whom })
+  proxy.receive({ kind: 'pres', what: 'del', since, clear, delseq, ...whom })
   return clear
 }

@@ -124,6 +124,7 @@ export class Proxies {
       isAttached: (sid, topic) => this.isAttached(sid, topic),
       doubt: (...about) => lostChanges.doubt(...about),
       catchUp: (topic, low, high) => this.#catchUp(topic, low, high),
+      unlisted: (topic, deletion) => lostDeletions.fetch(topic, deletion),
       behind: (topic, attachment, missed) => this.#behind(topic, attachment, missed),
       numbersOnly: ({ name }, isEnough) =>
         this.#tellOwner(name, [topicKinds.numbersOnly, name, isEnough]),

@@ -3,6 +3,7 @@ import type { DataEvent, ListEvent } from '../chat/event.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Attachment } from './attachment.ts'
+import type { UnlistedDeletion } from './backlog.ts'
 import type { LargeEvents } from './large-events.ts'
 import type { LostChanges } from './lost-changes.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
@@ -18,6 +19,8 @@ export interface ProxyDeps {
   readonly translated: ReadonlySet<UserId>
   /** Asks the owner for the messages of [low, high). They come back through `caughtUp`. */
   catchUp(topic: ProxyTopic, low: number, high: number): void
+  /** Asks the owner what was deleted. That comes back through `receive`. */
+  unlisted(topic: ProxyTopic, deletion: UnlistedDeletion): void
   /** Tells the owner whether the numbers of messages are enough here. */
   numbersOnly(topic: ProxyTopic, isEnough: boolean): void
   /** On a user's own topic: a topic has entered or left the user's list. */

@@ -300,6 +300,7 @@ export class ProxyTopic {
 
   #take(event: Streamed): void {
     if (event.kind === 'passed') return this.#pass(event.seq)
+    if (event.kind === 'unlisted') return this.#deps.unlisted(this, event)
     if (event.kind !== 'data') return this.#passOn(event)
     if (this.#cursor !== null && event.seq <= this.#cursor) return // seen before
     if (this.#cursor !== null && event.seq > this.#cursor + 1 && this.#hasReaders()) {

@@ -57,6 +57,7 @@ function world() {
     behind() {},
     catchUp: (_topic, low, high) => void asked.push({ low, high }),
     numbersOnly: (_topic, isEnough) => void needs.push(isEnough),
+    unlisted() {},
     listChanged() {},
     doubt() {},
     agentChanged() {},

@@ -36,6 +36,7 @@ export function proxyWorld(mode = 0x0f) {
     behind() {},
     catchUp: (_topic, low, high) => void asked.push([low, high]),
     numbersOnly() {},
+    unlisted() {},
     listChanged() {},
     agentChanged() {},
     ownRights() {},

@@ -12,6 +12,7 @@ import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { liveHeap } from '../session/heap.ts'
+import { holdBack, missOne } from './held-back.ts'
 import { proxyWorld } from './proxy-world.ts'
 import { Client } from './world.ts'
 import type { World } from './world.ts'
@@ -102,18 +103,6 @@ test('a session that ends gives back the memory of its pages', async () => {
   expect(await held()).toBe(2)
 })
 
-/** Holds back the messages of this kind to a node. Call the result to let them go. */
-function holdBack(world: World, kind: number, node = 2): () => void {
-  const post = world.post.bind(world)
-  const held: (() => void)[] = []
-  world.post = (from, to, m) =>
-    to === node && m[0] === kind ? held.push(() => post(from, to, m)) > 0 : post(from, to, m)
-  return () => {
-    world.post = post
-    for (const go of held) go()
-  }
-}
-
 /** The result counts the messages and notes of the group's stream that node 2 still has in memory. */
 function followStream(world: World): () => Promise<number> {
   const events: WeakRef<object>[] = []
@@ -125,17 +114,6 @@ function followStream(world: World): () => Promise<number> {
   }
   onTestFinished(() => void (ProxyTopic.prototype.events = take))
   return () => stillThere(world, events)
-}
-
-/** Node 2 misses a message, and the page with it is late. Call the result to let that come. */
-async function missOne(world: World, writer: Client): Promise<() => void> {
-  world.cut.add('1 2')
-  writer.publish(group, 'lost')
-  await world.settle()
-  world.cut.clear()
-  const letGo = holdBack(world, topicKinds.page)
-  writer.publish(group, 'next')
-  return letGo
 }
 
 test('few large messages wait behind a catch-up, and all arrive in their places', async () => {
