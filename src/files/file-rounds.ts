@@ -3,6 +3,7 @@ import { isFileDue, isFileUnused } from '../chat/file-manifest.ts'
 import type { Manifest } from '../chat/file-manifest.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import { someAtOnce } from '../limits.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Timers } from '../ports.ts'
 import type { FileChecks } from './file-checks.ts'
 import type { FileStore } from './file-store.ts'
@@ -52,6 +53,13 @@ const lookEveryMs = 500
  */
 const filesPerRound = { changed: 300, settled: 15 }
 
+/**
+ * Files that one visit removes, and so many at a time. Above: the others go in the next rounds. One user may leave 262,144, and
+ * checks wait for the round (P10).
+ */
+const sweptPerVisit = 1_024
+const sweptAtOnce = 16
+
 /** What was found in a partition. */
 interface Visit {
   /** Of this visit and of the first one, monotonic ms. */
@@ -63,6 +71,8 @@ interface Visit {
   readonly hasUnused: boolean
   /** Files that were due, and stayed because a partition was silent. */
   readonly postponed: number
+  /** More files could go than one visit removes. */
+  readonly hasMore: boolean
 }
 
 /** So many unused files stay, because this partition did not answer. Others may be silent, too. */
@@ -168,7 +178,7 @@ export class FileRounds {
   #isResting(partition: GroupId): boolean {
     const last = this.#lastVisits.get(partition)
     const applied = this.#deps.applied(partition)
-    if (last?.applied === undefined || applied === undefined) return false
+    if (last?.applied === undefined || applied === undefined || last.hasMore) return false
     const isSettled = applied === last.applied && !last.hasUnused && !this.#deps.isBehind()
     const rounds = last.files / filesPerRound[isSettled ? 'settled' : 'changed']
     // Rests grow slowly: at the first visits the replica may still have been catching up.
@@ -219,10 +229,13 @@ export class FileRounds {
     }
     // A restore fills an empty partition and its outboxes without a new term.
     if (visit.files === takenDown.length) this.#owned.delete(partition)
-    const { swept, postponed } = await this.#sweep(due)
+    const { swept, ...left } = await this.#sweep(
+      due,
+      () => this.#deps.ownedInTerm(partition) === term,
+    )
     for (const file of swept) known.delete(file)
     await store.tend(partition, known, isOwner, [...swept, ...takenDown])
-    this.#lastVisits.set(partition, { ...visit, postponed })
+    this.#lastVisits.set(partition, { ...visit, ...left })
     checked?.()
     return visit.files > 0
   }
@@ -230,16 +243,21 @@ export class FileRounds {
   /** A message in any partition may name a file. But an upload that was never committed has nothing that a message could use. */
   async #sweep(
     due: ReadonlyMap<FileId, Manifest>,
-  ): Promise<{ swept: FileId[]; postponed: number }> {
+    isOwned: () => boolean,
+  ): Promise<{ swept: FileId[] } & Pick<Visit, 'postponed' | 'hasMore'>> {
     const { guard, graceMs } = this.#deps
     const committed = [...due.values()].filter(({ file }) => file !== undefined).length
     const heardUntil = committed > 0 ? await guard.heardUntil(this.#newsMs) : -Infinity
+    const mayGo = [...due].filter(
+      ([, manifest]) => manifest.file === undefined || isFileDue(manifest, heardUntil, graceMs),
+    )
     const swept: FileId[] = []
-    for (const [file, manifest] of due) {
-      if (manifest.file !== undefined && !isFileDue(manifest, heardUntil, graceMs)) continue
+    await someAtOnce(sweptAtOnce, mayGo.slice(0, sweptPerVisit), async ([file]) => {
+      if (!isOwned()) return // each question might wait for its deadline
       if ((await this.#deps.ask(file, { kind: 'file-sweep', graceMs })) === true) swept.push(file)
-    }
+    })
     this.#swept.add(swept.length)
-    return { swept, postponed: guard.silent === undefined ? 0 : committed }
+    const postponed = guard.silent === undefined ? 0 : committed
+    return { swept, postponed, hasMore: mayGo.length > sweptPerVisit }
   }
 }

@@ -317,3 +317,44 @@ test.for([
   await time.advance(31_000)
   expect(rounds.postponed).toBeNull()
 })
+
+test.for([
+  { owner: 'answers', answerMs: 5, swept: 20_000 },
+  { owner: 'is lost', answerMs: 4_000, swept: 0 },
+])('a check does not wait for thousands of unused files whose owner $owner', async (it) => {
+  const time = new VirtualTime()
+  const left = new Set(Array.from({ length: 20_000 }, (_, n) => String(n) as FileId))
+  const now = { term: 1 as number | undefined, dueAt: Infinity, checkedAt: Infinity }
+  const isOpen = () => now.dueAt < Infinity && now.checkedAt === Infinity
+  const checked = () => void (now.checkedAt = time.monotonic())
+  const rounds = roundsOf({
+    store: { tend: async () => undefined } as unknown as FileStore,
+    checks: {
+      get open() {
+        return isOpen() ? [2] : []
+      },
+      due: (partition) => (partition === 2 && isOpen() ? checked : null),
+    },
+    partitions: () => [1],
+    async *manifests(partition) {
+      for (const id of partition === 1 ? left : [])
+        yield [id, { uid: '', named: 0, shown: 0, since: -Infinity }]
+    },
+    applied: () => left.size,
+    ownedInTerm: () => now.term,
+    async ask(id) {
+      now.dueAt = Math.min(now.dueAt, time.monotonic())
+      if (it.swept === 0) now.term = undefined
+      await new Promise<void>((resolve) => time.after(it.answerMs, resolve))
+      return it.swept === 0 ? undefined : left.delete(id as FileId)
+    },
+    pauses: { roundMs: 30_000, soonMs: 2_000, partitionMs: 0 },
+    clock: time,
+    timers: time,
+  })
+  rounds.start()
+  await time.advance(700_000)
+  rounds.close()
+  expect(now.checkedAt - now.dueAt).toBeLessThan(5_000)
+  expect(20_000 - left.size).toBe(it.swept)
+})
