@@ -170,7 +170,7 @@ function run(
   const more = (extra ?? undefined) as Extra
   const isOnBehalf = Boolean(more?.obo || more?.authlevel)
   const why =
-    notNow(session, isStored(verb, good) ? size : 0) ??
+    notNow(session, timesStored(verb, good) * size) ??
     (isOnBehalf
       ? runOnBehalf(session, verb, good, more, json)
       : handler.run(session, good, more, json))
@@ -219,9 +219,11 @@ function whenDone(
   )
 }
 
-/** True for what makes the data of the cluster larger. */
-function isStored(verb: Verb, body: JsonObject): boolean {
-  return verb === 'pub' || verb === 'set' || (verb === 'sub' && body['set'] !== undefined)
+/** How often the cluster may store a request. The messages that say that a call is accepted and over repeat its invitation. */
+function timesStored(verb: Verb, body: JsonObject): number {
+  if (verb !== 'pub') return verb === 'set' || (verb === 'sub' && body['set'] !== undefined) ? 1 : 0
+  const head = body['head'] as JsonObject | null | undefined
+  return (head?.['webrtc'] ?? null) === null ? 1 : 3
 }
 
 /** Why the session takes no request now that brings so many bytes to be stored. */

@@ -78,18 +78,19 @@ describe('requests of one session', () => {
     expect((await other.ask({ get: { topic: 'me', what: 'desc' } })).code).toBe(204)
   })
 
-  test.for([{}, { head: { mime: 'text/plain' } }])(
-    'to store are limited in bytes: %j',
-    async (more) => {
-      await using edge = await TestEdge.open({ storedMibPerUser: 1 })
-      const client = await edge.client(await edge.user('ann'))
-      await client.ask({ sub: { topic: group(1) } })
-      const pub = { topic: group(1), noecho: true, ...more, content: '船'.repeat(20_000) }
-      const codes: number[] = []
-      for (let n = 0; n < 20; n++) codes.push((await client.ask({ pub })).code)
-      expect(codes.indexOf(429)).toBe(17)
-    },
-  )
+  test.for([
+    [{}, 17],
+    [{ head: { mime: 'text/plain' } }, 17],
+    [{ head: { webrtc: 'started' } }, 6],
+  ] as const)('to store are limited in bytes: %j', async ([more, taken]) => {
+    await using edge = await TestEdge.open({ storedMibPerUser: 1 })
+    const client = await edge.client(await edge.user('ann'))
+    await client.ask({ sub: { topic: group(1) } })
+    const pub = { topic: group(1), noecho: true, ...more, content: '船'.repeat(20_000) }
+    const codes: number[] = []
+    for (let n = 0; n < 20; n++) codes.push((await client.ask({ pub })).code)
+    expect(codes.indexOf(429)).toBe(taken)
+  })
 })
 
 test('a session is forgotten exactly once, however it ends', async () => {
