@@ -63,7 +63,8 @@ const routes: readonly (readonly ['GET' | 'POST', url: string, run: Run])[] = [
   [
     'GET',
     `${prefix}/files/:file`,
-    (to, it) => withFile(it, (file) => to.hasFile(file, uploaderIn(it))),
+    (to, it) =>
+      withFile(it, (file) => to.hasFile(file, uploaderIn(it), it.query['needsLogin'] === 'yes')),
   ],
   [
     'POST',

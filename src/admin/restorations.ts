@@ -187,10 +187,11 @@ export class Restorations {
 
   /**
    * → true: the cluster has the file, or an administrator has deleted it, so its bytes need not be sent. No round removes it, or the bytes
-   * that come, before its topic is back. `uid`: who has uploaded it.
+   * that come, before its topic is back. `uid`: who has uploaded it. `needsLogin`: as the backup says.
    */
-  async hasFile(file: FileId, uid: UserId | ''): Promise<AdminAnswer<boolean>> {
-    const held = await orderFrom(this.#topics, file, { kind: 'file-begin', uid, holdMs })
+  async hasFile(file: FileId, uid: UserId | '', needsLogin = false): Promise<AdminAnswer<boolean>> {
+    const begin = { kind: 'file-begin', uid, holdMs, ...(needsLogin && { needsLogin }) } as const
+    const held = await orderFrom(this.#topics, file, begin)
     if (!held.ok) return held
     if (held.value === 'gone') return { ok: true, value: true }
     const found = await orderFrom(this.#topics, file, { kind: 'file-find' })

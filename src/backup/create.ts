@@ -175,7 +175,8 @@ async function storeFiles(
     const found = file === null ? undefined : missing.get(file.id)
     if (file === null || found === undefined) return
     missing.delete(file.id)
-    stored.set(file.id, { ...file, uid: found.uid, at: found.facts.at })
+    const { uid, facts, needsLogin } = found
+    stored.set(file.id, { ...file, uid, at: facts.at, needsLogin })
     bytes += file.size
     listener.progress({ ...counts, bytes }, stored.size, wanted.length)
   }

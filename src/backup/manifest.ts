@@ -92,4 +92,6 @@ export interface StoredFile {
   readonly uid?: string
   /** When it was uploaded, ms. Missing: the program was too old to say it. */
   readonly at?: number
+  /** The descriptions that showed it had not made it public. Missing: it is not so, or the program was too old to say it. */
+  readonly needsLogin?: true | undefined
 }

@@ -103,7 +103,7 @@ function parseOwn(row: TopicRow): object {
   return isHead ? decodeHead(row.value) : namesInRow(name, row)
 }
 
-export interface FileInRow extends Pick<Manifest, 'uid' | 'isDeleted'> {
+export interface FileInRow extends Pick<Manifest, 'uid' | 'isDeleted' | 'needsLogin'> {
   readonly id: FileId
   readonly facts: FileFacts
 }
@@ -111,13 +111,14 @@ export interface FileInRow extends Pick<Manifest, 'uid' | 'isDeleted'> {
 /** The file that a row tells of, if it is there as a whole. */
 export function fileIn({ key, value }: Effect): FileInRow | null {
   if (!isEntityRow(key) || !isFileRow(key) || value === null) return null
-  const { file, uid = '', isDeleted } = ifReadable(() => decodeManifest(value)) ?? {}
+  const { file, uid = '', isDeleted, needsLogin } = ifReadable(() => decodeManifest(value)) ?? {}
   if (file === undefined) return null
   return {
     id: fileIdFromBytes(entityOf(key), 1),
     facts: file,
     uid,
     ...(isDeleted && { isDeleted }),
+    ...(needsLogin && { needsLogin }),
   }
 }
 

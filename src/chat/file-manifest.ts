@@ -72,9 +72,11 @@ export class FileManifest implements Entity {
     switch (ask.kind) {
       case 'file-begin': {
         // The same request again is a retry.
-        const since = env.now + (ask.holdMs ?? 0)
-        if (manifest === null) this.#set({ uid: ask.uid, named: 0, shown: 0, since })
-        else if (ask.holdMs !== undefined) this.#set({ ...manifest, since })
+        const { uid, holdMs, needsLogin } = ask
+        const since = env.now + (holdMs ?? 0)
+        if (manifest === null)
+          this.#set({ uid, named: 0, shown: 0, since, ...(needsLogin && { needsLogin }) })
+        else if (holdMs !== undefined) this.#set({ ...manifest, since })
         return respond('ok')
       }
       case 'file-commit':

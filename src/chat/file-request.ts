@@ -6,9 +6,15 @@ export type FileRequest =
   /**
    * File: it is about to be sent to the nodes that store it. `uid` is empty for an upload at
    * sign-up. `holdMs`: it stays so much longer while nothing names it, also if it is there already.
+   * `needsLogin`: for a manifest that is made anew, as a backup had it. Owners up to 0.4.9 ignore it.
    * → 'ok' | 'gone' (an administrator has deleted it)
    */
-  | { readonly kind: 'file-begin'; readonly uid: UserId | ''; readonly holdMs?: number }
+  | {
+      readonly kind: 'file-begin'
+      readonly uid: UserId | ''
+      readonly holdMs?: number
+      readonly needsLogin?: true
+    }
   /**
    * File: a majority of the nodes that store it have it. → 'ok' | 'gone' (too late: the upload was
    * given up). `namesVoters`: instead of 'ok' the owner names who votes in the partition after the commit.

@@ -12,7 +12,7 @@ import type { RunningCluster } from '../../src/backup/single.ts'
 import { openStorage } from '../../src/backup/storage.ts'
 import { fileNamed } from '../../src/chat/attachments.ts'
 import type { OutboxItem } from '../../src/chat/outcome.ts'
-import { fileIdFromBytes } from '../../src/ids/file-id.ts'
+import { fileIdFromBytes, fileUrl } from '../../src/ids/file-id.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
 import { anna, ben, chat, people, pub, team } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
@@ -39,11 +39,13 @@ function withDeadLink(): World {
   return w
 }
 
-/** The files that a restore of the group brings into a cluster that has none. */
-async function filesBack(w: World, underWay: readonly OutboxItem[] = []): Promise<FileId[]> {
+function newPlace(): Repository {
   const place = mkdtempSync(join(tmpdir(), 'flotilla-deleted-'))
   onTestFinished(() => rmSync(place, { recursive: true }))
-  const at = new Repository(openStorage(place), new Seal(null))
+  return new Repository(openStorage(place), new Seal(null))
+}
+
+function backUp(w: World, at: Repository, underWay: readonly OutboxItem[] = []) {
   const cut = cutOf(w, w.now)
   const source = {
     ...cut,
@@ -56,7 +58,13 @@ async function filesBack(w: World, underWay: readonly OutboxItem[] = []): Promis
     },
   }
   const origin = { version: 'test', clock: new VirtualTime(w.now) }
-  const { id } = await createBackup(source, at, origin, quiet)
+  return createBackup(source, at, origin, quiet)
+}
+
+/** The files that a restore of the group brings into a cluster that has none. */
+async function filesBack(w: World, underWay: readonly OutboxItem[] = []): Promise<FileId[]> {
+  const at = newPlace()
+  const { id } = await backUp(w, at, underWay)
   const back: FileId[] = []
   const to: Omit<RunningCluster, 'member' | 'account' | 'resumeAccount'> = {
     madeAt: async () => null,
@@ -84,4 +92,18 @@ test('it does if its uploader has sent it again', async () => {
 
 test('it does if a name was under way at the cut', async () => {
   expect(await filesBack(withDeadLink(), [fileNamed(file, 1, false)])).toEqual([file])
+})
+
+test('each backup says whether a picture needs a login by then', async () => {
+  const w = people()
+  const at = newPlace()
+  w.ask(file, { kind: 'file-begin', uid: anna })
+  w.ask(file, { kind: 'file-commit', file: { size: content.length, type: 'a/b', hash, at: 1 } })
+  const marks = []
+  for (const uid of [ben, anna]) {
+    w.run(uid, uid, { kind: 'set', desc: { public: { photo: { ref: fileUrl(file, 'png') } } } })
+    w.now += 1_000
+    marks.push((await backUp(w, at)).files.map(({ needsLogin }) => needsLogin))
+  }
+  expect(marks).toEqual([[true], [undefined]])
 })

@@ -12,7 +12,7 @@ import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
 import { AdminRefused } from '../../src/cli/cluster/admin-client.ts'
 import { ClusterInUse } from '../../src/cli/cluster/running-cluster.ts'
-import { fileIdFromBytes } from '../../src/ids/file-id.ts'
+import { fileIdFromBytes, fileUrl } from '../../src/ids/file-id.ts'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
@@ -50,6 +50,11 @@ function routesOf(w: World) {
   return app
 }
 
+function manifestOf(w: World) {
+  const [row] = w.rows.get(file)!.values()
+  return decodeManifest(row!.value)
+}
+
 /** Takes a backup now. */
 function backUp(
   w: World,
@@ -67,7 +72,8 @@ function backUp(
   const get = async (name: string) =>
     name === 'chunk' ? encodeEffects(rows) : Promise.reject(damaged(name))
   const from = { get, ids: async () => ['one'] } as never
-  const files = [{ id: file, ...facts, chunks, uid: uploader }]
+  const { needsLogin } = manifestOf(w)
+  const files = [{ id: file, ...facts, chunks, uid: uploader, needsLogin }]
   const manifest = {
     id: 'one',
     at: w.now,
@@ -131,8 +137,22 @@ test('the uploader of a file reaches its owner', async () => {
   w.now += 10_000
   expect(w.ask(file, { kind: 'file-sweep', graceMs: 1 })).toBe(true)
   expect(await restore().topic(team)).toMatchObject({ files: 1 })
-  const [row] = w.rows.get(file)!.values()
-  expect(decodeManifest(row!.value)).toMatchObject({ uid: anna, file: { size: 1 } })
+  expect(manifestOf(w)).toMatchObject({ uid: anna, file: { size: 1 } })
+})
+
+test.for([
+  ['its uploader', anna, true],
+  ['somebody else', ben, false],
+] as const)('a removed picture that %s had shown is public as before', async ([, who, shown]) => {
+  const { w } = scene()
+  w.ask(team, { kind: 'give-topic', to: who, admin })
+  w.run(who, team, { kind: 'set', desc: { public: { photo: { ref: fileUrl(file, 'png') } } } })
+  const restore = backUp(w)
+  w.ask(team, { kind: 'close-topic', admin })
+  w.now += 10_000
+  expect(w.ask(file, { kind: 'file-sweep', graceMs: 1 })).toBe(true)
+  expect(await restore().topic(team)).toMatchObject({ files: 1 })
+  expect(w.ask(file, { kind: 'file-find' })).toMatchObject({ shown })
 })
 
 test('a topic comes back without a file that an administrator has deleted', async () => {

@@ -101,8 +101,9 @@ export class ClusterInUse implements RunningCluster, FileTaker {
     return (await this.#send(`users/${user}/resume`, rows)) as TopicsSince
   }
 
-  async hasFile({ id, uid = '' }: StoredFile): Promise<boolean> {
-    const path = `/v1/restorations/files/${fileText(id)}?uid=${uid}`
+  async hasFile({ id, uid = '', needsLogin }: StoredFile): Promise<boolean> {
+    const mark = needsLogin === true ? '&needsLogin=yes' : ''
+    const path = `/v1/restorations/files/${fileText(id)}?uid=${uid}${mark}`
     const { body } = await this.#parts.call('GET', path)
     return (body as { value: boolean }).value
   }
