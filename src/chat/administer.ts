@@ -1,5 +1,6 @@
 import { unreachable } from '../assert.ts'
 import { sysTopic } from '../ids/topic-name.ts'
+import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AccountOrder } from './account-order.ts'
 import type { AccountFacts } from './admin-views.ts'
@@ -91,6 +92,15 @@ function carryOut(
     default:
       return unreachable(order)
   }
+}
+
+/**
+ * `topic` has entered the list of an account. If that is `sys` and the account is not root, `sys` must hear it once more: a
+ * request from before the withdrawal has come late, or the topic has come out of a backup.
+ */
+export function keepOutOfReports(uid: UserId, { level }: Account, topic: TopicName): OutboxItem[] {
+  if (topic !== sysTopic || level === 'root') return []
+  return [{ to: sysTopic, fact: { kind: 'login-level', holder: uid, level } }]
 }
 
 /** The login name has the level, too: the lower of both counts. */

@@ -12,7 +12,7 @@ import type { Proved } from './proved-addresses.ts'
  * commit.
  */
 export type Fact =
-  /** To a login name: its holder has another level. `sys` hears it, too, if that was root. */
+  /** To a login name: its holder has another level. `sys` hears it, too, if that was root, or it has a member who is not. */
   | { readonly kind: 'login-level'; readonly holder: UserId; readonly level: AuthLevel }
   /** To the audit log: an administrator did something. */
   | { readonly kind: 'audit'; readonly entry: AuditEntry }

@@ -4,7 +4,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { P, parseMode, selfTopicMode } from './access-mode.ts'
 import { isRequestOf } from './entity-requests.ts'
-import { accountFacts, administer } from './administer.ts'
+import { accountFacts, administer, keepOutOfReports } from './administer.ts'
 import { aliasOrEnd } from './aliases.ts'
 import type { EntityRequest, MeRow } from './ask.ts'
 import { erasedEpoch } from './claim-request.ts'
@@ -173,6 +173,7 @@ export class User implements Entity {
       const isWrong = isAsking && account !== null && account.state !== assumed
       const outbox = missedCard(this.name, this.#record, fact)
       if (isWrong) outbox.push({ to: fact.topic, fact: stateOf(this.name, account) })
+      if (!fact.gone && account) outbox.push(...keepOutOfReports(this.name, account, fact.topic))
       return { response: null, events: this.#listed(fact), outbox }
     }
     if (fact.kind === 'user-state' && account !== null) {

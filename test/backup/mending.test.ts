@@ -165,6 +165,7 @@ test('whatever people have done, and whatever is under way: without a loss the m
     signUp(w, carl, 'carl')
     signUp(w, dora, 'dora')
     w.run(carl, team, { kind: 'sub' }, { asChan: isChannel })
+    w.ask(anna, { kind: 'set-level', level: 'root', admin: 'operator' })
     w.run(anna, 'sys', { kind: 'sub' }, { level: 'root' })
     for (const name of late) w.late.add(name)
     for (const it of steps) {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { TopicFacts } from '../../src/chat/admin-views.ts'
 import type { AuditEntry } from '../../src/chat/audit.ts'
 import type { Command } from '../../src/chat/command.ts'
 import { tables } from '../../src/chat/tables.ts'
@@ -178,6 +179,20 @@ test('who is no longer root hears of no more reports', () => {
   expect(readers()).toMatchObject({ readers: [{ uid: anna }] })
   w.ask(anna, { kind: 'set-level', level: 'auth', admin })
   expect(readers()).toEqual({ readers: [] })
+  expect(w.ask(anna, { kind: 'list' })).toEqual([])
+})
+
+test.for(['a {sub} that comes late', 'a restore'])('nor does %s let them hear again', (way) => {
+  const w = withReport()
+  const rows = [...w.rows.get('sys')!.values()].filter(({ table }) => table < tables.messages)
+  w.ask(anna, { kind: 'set-level', level: 'auth', admin })
+  if (way === 'a restore') {
+    w.ask('sys', { kind: 'close-topic', admin })
+    expect(w.ask('sys', { kind: 'restore-topic', rows, claimed: [], admin })).toBe('ok')
+  } else expect(codes(w.run(anna, 'sys', { kind: 'sub' }, { level: 'root' }))).toEqual([200])
+  w.run(ben, 'sys', pub('Anna, too'))
+  const { seq } = w.ask('sys', { kind: 'topic' }) as TopicFacts
+  expect(w.ask('sys', { kind: 'notice-readers', seq, from: ben })).toEqual({ readers: [] })
   expect(w.ask(anna, { kind: 'list' })).toEqual([])
 })
 

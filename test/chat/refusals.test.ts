@@ -19,6 +19,7 @@ function world(): World {
   w.run(ben, team, sub)
   for (const uid of [anna, ben]) w.run(uid, chat, sub)
   w.run(anna, saved, sub)
+  w.ask(anna, { kind: 'set-level', level: 'root', admin: 'kim' })
   w.run(anna, sysTopic, sub, root)
   w.run(ben, sysTopic, pub('spam'))
   return w
