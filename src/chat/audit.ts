@@ -73,6 +73,11 @@ export function withAudit(
   return { ...outcome, outbox: [...outcome.outbox, audited(env, by, what, whom, detail)] }
 }
 
+/** A group begins with a badge. That stands in the log as if it had been set afterwards. */
+export function auditedBadge({ uid, realUser }: Actor, group: string, env: Env): OutboxItem {
+  return audited(env, realUser ?? uid, 'set', group, realUser && `as ${uid}`)
+}
+
 /** In groups and chats root is a member like others, except that it gives badges. */
 function isAsRoot({ level, uid }: Actor, command: Command, whom: string): boolean {
   if (level !== 'root' || whom === uid) return false

@@ -1,4 +1,5 @@
 import { J, O, fullMode, parseMode } from './access-mode.ts'
+import { auditedBadge } from './audit.ts'
 import { applyChange, changeColumns, topicColumns } from './columns.ts'
 import type { SubCommand } from './command.ts'
 import type { Member } from './member.ts'
@@ -35,6 +36,7 @@ export function createGroup(t: Turn, command: SubCommand): Member | CtrlPart {
   description.defaults = defaultsAtCreation(desc?.defacs, channel)
   description.tags = tags
   applyChange(description, written, topicColumns)
+  if (written.has('trusted')) t.d.outbox.push(auditedBadge(actor, s.name, env))
   tellShown(t.d.outbox, undefined, description.public)
   listFiles(t.d.outbox, description, command.files)
   const owner = s.enter(actor.uid, env.now, false)

@@ -125,6 +125,16 @@ test('in topics, what only root can do is noted, and what any member does is not
   expect(audit(w).slice(0, -1)).toEqual([`${anna}: delete msg sys`, `${anna}: set ${team}`])
 })
 
+test('a badge that root gives to a new group is noted, once, and so it is in the name of a user', () => {
+  const w = people()
+  const create = { kind: 'sub', create: 'grp', desc: { trusted: { staff: true } } } as const
+  const [plain, lent] = ['grpAAAAAAAAAAE', 'grpAAAAAAAAAAI']
+  w.run(anna, plain, { ...create, desc: {} }, { level: 'root' })
+  for (const _ of ['first', 'again']) w.run(anna, team, create, { level: 'root' })
+  w.run(ben, lent, create, { level: 'root', realUser: anna })
+  expect(audit(w)).toEqual([`${anna}: set ${lent} as ${ben}`, `${anna}: set ${team}`])
+})
+
 test('a page of the audit log follows the one before, whatever was added between them', () => {
   const w = people()
   const add = (what: string) =>
