@@ -43,7 +43,7 @@ export const nextHeader = 'x-flotilla-next'
 const bytesType = 'application/octet-stream'
 
 /** The longest reply that is read. No node sends a longer one. */
-const maxReplyBytes = 16 * 1024 * 1024
+export const maxReplyBytes = 16 * 1024 * 1024
 /** A reply that brings so much within the time of the call is on its way, bytes. */
 const stepBytes = 16 * 1024
 /** A call may have many minutes, for a slow line. So often it asks whether the node lives, and so long it waits for that, ms. */

@@ -137,8 +137,11 @@ class FirstMessages {
 
 /** Topics of a page that are asked at the same time. */
 const pagedAtOnce = 16
-/** A page ends when it has so many bytes, or `maxListed` messages. The topics that were asked last may add 8 MiB. */
-const pageBytes = 4 * 1024 * 1024
+/**
+ * A page ends with the topic that brings it to so many characters, or to `maxListed` messages. A command reads 16 MiB at most, and
+ * a character may become more than four bytes: `1e20` is written with all its digits.
+ */
+const pageLength = 2 * 1024 * 1024
 
 /**
  * For an export, which may leave out nothing: all messages in the user's next topics behind `after`, by their names.
@@ -153,9 +156,10 @@ export async function scheduledPage(
   if (all instanceof Unanswered) return all
   const left = all.filter((name) => name > after).sort()
   const messages: Listed[] = []
-  let next: string | null = null
-  while (left.length > 0 && bytesOf(messages) < pageBytes && messages.length < maxListed) {
-    const some = left.splice(0, pagedAtOnce)
+  let [taken, length] = [0, 0]
+  const isFull = (): boolean => length >= pageLength || messages.length >= maxListed
+  while (taken < left.length && !isFull()) {
+    const some = left.slice(taken, taken + pagedAtOnce)
     const answers = await Promise.all(
       some.map((it) => topics.order(it, { kind: 'scheduled', uid })),
     )
@@ -164,10 +168,13 @@ export async function scheduledPage(
       const theirs = nullIfUnreadable(answer) === null ? [] : messagesIn(answer)
       if (theirs instanceof Unanswered) return theirs
       for (const one of theirs) messages.push({ ...one, topic })
-      next = topic
+      length += bytesOf(theirs)
+      taken++
+      if (isFull()) break
     }
   }
-  return { messages: messages.sort((a, b) => a.at - b.at), next: left.length > 0 ? next : null }
+  const next = taken < left.length ? left[taken - 1]! : null
+  return { messages: messages.sort((a, b) => a.at - b.at), next }
 }
 
 function messagesIn(

@@ -2,10 +2,14 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { maxReplyBytes } from '../../src/admin/admin-call.ts'
 import { refusalOf } from '../../src/admin/admin-refusals.ts'
 import { People } from '../../src/admin/people.ts'
 import { PrivateNotes } from '../../src/admin/private-notes.ts'
+import type { EntityRequest } from '../../src/chat/ask.ts'
 import { program } from '../../src/cli/program.ts'
+import { writeKeptNumbers } from '../../src/wire/exact-numbers.ts'
+import { anna } from '../chat/world.ts'
 import { adminWords, api, folder, inApp, withOwnNode } from '../import/import-node.ts'
 
 withOwnNode()
@@ -55,7 +59,24 @@ test('an export fetches scheduled messages page by page, and an older command is
   await program(['users', 'export', user, '--out', out, ...adminWords()]).parseAsync()
   const text = gunzipSync(readFileSync(out)).toString()
   expect(text.match(/"kind":"scheduled"/g)).toHaveLength(54)
-  expect(pages).toHaveBeenCalledTimes(2)
+  expect(pages).toHaveBeenCalledTimes(3)
   const whole = await (pages.mock.contexts[0] as People).scheduled(user, 'test')
   expect(JSON.stringify(whole).slice(0, 500)).toContain('upgrade this command')
 })
+
+test.for([
+  ['wide characters', JSON.stringify('語'.repeat(1_745))],
+  ['numbers that grow when they are written', `[${'1e20,'.repeat(1_040)}0]`],
+])(
+  'a page of scheduled messages with %s is not longer than a command reads',
+  async ([, content]) => {
+    const topics = Array.from({ length: 32 }, (_, n) => `grp${n}`)
+    const messages = Array.from({ length: 100 }, () => ({ id: 'a', at: 1, head: null, content }))
+    const order = async (_: string, { kind }: EntityRequest) =>
+      kind === 'account' ? { topics, leftTopics: [] } : messages
+    const people = new People({ topics: { order }, clock: { now: () => 0 } } as never)
+    const page = await people.scheduled(anna, 'test', '')
+    expect(Buffer.byteLength(writeKeptNumbers(page))).toBeLessThan(maxReplyBytes)
+    expect(page).toMatchObject({ ok: true, value: { next: expect.any(String) } })
+  },
+)
