@@ -136,6 +136,23 @@ export function printList(
   else printTable(head, rows)
 }
 
+/** Like printList, of more items than memory may hold. Each page has columns as wide as it needs. */
+export async function printListInPages<T>(
+  head: readonly string[],
+  pages: AsyncIterable<readonly T[]>,
+  rowOf: (item: T) => readonly Cell[],
+  none: string,
+): Promise<void> {
+  let isFirst = true
+  for await (const page of pages) {
+    if (page.length === 0) continue
+    const text = table(head, page.map(rowOf))
+    await printOneOfMany(isFirst ? text : text.slice(text.indexOf('\n') + 1))
+    isFirst = false
+  }
+  if (isFirst) say(none)
+}
+
 /** Bold on a terminal, plain elsewhere. */
 export function strong(text: string): string {
   return process.stdout.isTTY ? styleText('bold', text) : text

@@ -5,16 +5,9 @@ import { ReportDigest } from '../../admin/report-digest.ts'
 import type { ReportLine } from '../../admin/report-digest.ts'
 import type { AuditEntry } from '../../chat/audit.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
+import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
-import {
-  print,
-  printJson,
-  printJsonPages,
-  printList,
-  printOneOfMany,
-  say,
-  table,
-} from '../output.ts'
+import { print, printJson, printJsonPages, printListInPages } from '../output.ts'
 import { askForPassword, askPeople, jsonOption } from './people-call.ts'
 import { showPassword, userCommand } from './users.ts'
 import type { PeopleArguments } from './people-call.ts'
@@ -83,15 +76,12 @@ const reportsCommand: CommandModule<object, PeopleArguments & { since: number }>
   handler: async ({ since, json, ...where }) => {
     const pages = reportPages(where, since)
     if (json) return printJsonPages('reports', pages)
-    let isFirst = true
-    for await (const lines of digested(pages)) {
-      if (lines.length === 0) continue
-      const rows = lines.map(({ seq, ts, from, says }) => [String(seq), time(ts), from, says])
-      const text = table(['number', 'time', 'from', 'says'], rows)
-      await printOneOfMany(isFirst ? text : text.slice(text.indexOf('\n') + 1))
-      isFirst = false
-    }
-    if (isFirst) say(`nobody has reported anything${since > 1 ? ` since number ${since}` : ''}`)
+    await printListInPages(
+      ['number', 'time', 'from', 'says'],
+      digested(pages),
+      ({ seq, ts, from, says }) => [String(seq), time(ts), from, says],
+      `nobody has reported anything${since > 1 ? ` since number ${since}` : ''}`,
+    )
   },
 }
 
@@ -136,24 +126,32 @@ const auditCommand: CommandModule<object, PeopleArguments & { month: string }> =
     if (!/^(\d{4}-(0[1-9]|1[0-2]))?$/.test(month)) {
       throw new CommandFailed('usage', '--month takes a year and a month, as 2026-12')
     }
-    const entries: AuditEntry[] = []
-    for (;;) {
-      // New entries move what `skip` means, so it is only for nodes up to 0.3.9.
-      const below = String(entries.at(-1)?.number ?? 0)
-      const query = { month, below, skip: String(entries.length) }
-      const page = await askPeople(where, (admin) =>
-        admin.people<readonly AuditEntry[]>('GET', ['audit'], { query }),
-      )
-      entries.push(...page)
-      if (page.length === 0) break
-    }
-    if (json) return printJson({ entries })
-    printList(
+    const pages = auditPages(where, month)
+    if (json) return printJsonPages('entries', pages)
+    await printListInPages(
       ['time', 'who', 'did', 'to', 'detail'],
-      entries.map((it) => [time(it.at), it.by, it.what, it.whom, it.detail ?? '']),
+      pages,
+      (it) => [time(it.at), it.by, it.what, it.whom, it.detail ?? ''],
       `administrators did nothing in ${month || 'this month'} (UTC); for another: --month YYYY-MM`,
     )
   },
+}
+
+/** None is empty. A busy program makes more entries than memory holds. `month` '': this one, also if it ends meanwhile. */
+async function* auditPages(where: Whereabouts, month: string): AsyncGenerator<AuditEntry[]> {
+  // New entries move what `skip` means, so it is only for nodes up to 0.3.9.
+  for (let below = 0, skip = 0; ;) {
+    const query = { month, below: String(below), skip: String(skip) }
+    const page = await askPeople(where, (admin) =>
+      admin.people<AuditEntry[]>('GET', ['audit'], { query }),
+    )
+    const last = page.at(-1)
+    if (last === undefined) return
+    yield page
+    month ||= new Date(last.at).toISOString().slice(0, 7)
+    below = last.number ?? 0
+    skip += page.length
+  }
 }
 
 export const adminCommand: CommandModule = {
