@@ -46,9 +46,15 @@ export function parseFileUrl(url: string): FileId | null {
   return goesOn || canonicalEnd(id, 4) !== id ? null : ((prefix + id) as FileId)
 }
 
-/** Reads the file that an operator names: by its id, its path, or any URL that has the path. */
+/**
+ * Reads the file that an operator names: by its id, its path, or any URL that has the path. Null also if a browser would fetch
+ * something else, as for `ONE.png/../OTHER.png`: whoever wrote that could have an innocent file deleted in place of their own.
+ */
 export function parseFileName(name: string): FileId | null {
-  return filesInText(name, 1)[0] ?? parseFileUrl(isFileId(name) ? name.slice(prefix.length) : name)
+  const url = isFileId(name) ? name.slice(prefix.length) : name
+  const named = filesInText(url, 1)[0] ?? parseFileUrl(url)
+  const [fetched] = filesInText(URL.parse(url, `http://node${filePath}`)?.pathname ?? '', 1)
+  return named === fetched ? named : null
 }
 
 /** `extension`: without a dot, may be empty. */

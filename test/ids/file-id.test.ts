@@ -69,7 +69,18 @@ test('an operator names a file by its id, its path or a URL', () => {
     `fil:${id}`,
     `/v0/file/s/${id}.png`,
     `https://chat.test/v0/file/s/${id}?asatt=1`,
+    `127.0.0.1:6060/chat/v0/file/s/${id}`,
   ]
   expect(names.map(parseFileName)).toEqual(names.map(() => `fil:${id}`))
   expect(parseFileName('fil:short')).toBe(null)
+})
+
+test.for([
+  '/v0/file/s/NAMED.png/../FETCHED.png',
+  '/v0/file/s/NAMED.png\\%2e%2e\\FETCHED.png',
+  'https://chat.test/v0/file/./s/FETCHED.png?/v0/file/s/NAMED.png',
+  'https://chat.test/picture.png#/v0/file/s/NAMED.png',
+  'NAMED/../FETCHED',
+])('%s names no file for an operator, because a browser fetches another', (url) => {
+  expect(parseFileName(url.replace('NAMED', id).replace('FETCHED', 'A'.repeat(22)))).toBe(null)
 })

@@ -79,7 +79,7 @@ const deleteCommand: CommandModule<object, PeopleArguments & { name: string; yes
     if (file === null) {
       throw new CommandFailed(
         'usage',
-        `${name} is no file. Name a URL with ${filePath}, or an id of flotilla file list USER`,
+        `${name} is no file, or a browser would fetch another. Name the URL with ${filePath} that a browser shows, or an id of flotilla file list USER`,
       )
     }
     if (yes !== true) {
