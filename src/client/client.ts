@@ -323,16 +323,14 @@ export class FlotillaClient {
     body: object,
     options: RequestOptions = {},
   ): Promise<RequestAnswer> {
+    const { topic = '' } = body as { topic?: string }
     const answer = await new Promise<RequestAnswer>((resolve) =>
-      this.#session.request(verb, body, options, resolve),
+      this.#session.request(verb, body, options, (it) =>
+        resolve(this.#feeds.ifAttached(verb, topic, it)),
+      ),
     )
     if (verb === 'acc' || verb === 'login') this.#takeLogin(answer.outcome)
-    const { topic = '' } = body as { topic?: string }
-    const [reader] = this.#feeds.of(topic)
-    if (answer.outcome.text !== 'must attach first' || !reader) return answer
-    // Nodes up to 0.4.3 detach from a deleted topic without a word. The next attach ends this refusal, or the subscription.
-    if (reader.isAttached) this.#feeds.attachAgain(topic)
-    return { ...answer, outcome: notSent('not attached yet') }
+    return answer
   }
 
   /** Drops the connection as if it had broken, and connects again at once. */

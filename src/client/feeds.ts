@@ -1,9 +1,9 @@
 import { deletedBy } from './deletions.ts'
 import { guarded } from './guarded.ts'
 import type { LiveSession } from './live-session.ts'
-import { isFinal, outcomeOf, unfit, type CallOutcome } from './outcome.ts'
-import type { Ctrl, Data, Meta, ServerObject } from './protocol.ts'
-import { longTimeoutMs } from './requests.ts'
+import { isFinal, notSent, outcomeOf, unfit, type CallOutcome } from './outcome.ts'
+import type { Ctrl, Data, Meta, RequestVerb, ServerObject } from './protocol.ts'
+import { longTimeoutMs, type RequestAnswer } from './requests.ts'
 import type { Subscription, TopicHandlers } from './subscription.ts'
 import type { ClientDeps } from './client-deps.ts'
 
@@ -67,7 +67,26 @@ export class Feeds {
   }
 
   lost(): void {
-    for (const subscription of this.#all()) subscription.detached()
+    for (const subscription of this.#all()) subscription.putOut()
+  }
+
+  /**
+   * Until a topic is attached again, the node answers as to a stranger: it refuses, leaves out what members see, or says 304 and
+   * changes nothing (protocol.md 5.6). The program gets a failure that passes in the place of such an answer.
+   */
+  ifAttached(verb: RequestVerb, topic: string, answer: RequestAnswer): RequestAnswer {
+    const readers = this.of(topic)
+    const { code, text } = answer.outcome
+    const isRefused = text === 'must attach first' && readers.length > 0
+    // Nodes up to 0.4.3 detach from a deleted topic without a word. The next attach ends this refusal, or the subscription.
+    if (isRefused && readers[0]!.isAttached) this.attachAgain(topic)
+    const isOut = readers.some((it) => it.isOut) && !readers.some((it) => it.isAttached)
+    const mayDiffer =
+      (verb === 'get' || verb === 'set') &&
+      (code === 403 || code === 304 || answer.metas.length > 0)
+    if (isRefused || (isOut && mayDiffer))
+      return { outcome: notSent('not attached yet'), metas: [] }
+    return answer
   }
 
   object(object: ServerObject): void {
@@ -86,7 +105,7 @@ export class Feeds {
     if (pres.what === 'gone') this.attachAgain(pres.src!)
     for (const subscription of this.of(pres.topic)) {
       this.#tell(subscription, (it) => it.pres?.(pres))
-      if (pres.what === 'term') this.#attachAnew(subscription)
+      if (pres.what === 'term') this.#comeBack(subscription)
     }
   }
 
@@ -143,6 +162,7 @@ export class Feeds {
         }
         this.#rename(subscription, outcome.topic ?? topic)
         subscription.isAttached = true
+        subscription.isOut = false
         const { seq } = outcome.params
         subscription.isResumed = typeof seq === 'number'
         if (place !== null && typeof seq === 'number') {
@@ -227,9 +247,15 @@ export class Feeds {
     for (const subscription of this.of(ctrl.topic)) {
       // A reader is also evicted to become a member. An attach tells that from a removal.
       if (ctrl.params?.['unsub'] !== true || ctrl.topic.startsWith('chn'))
-        this.#attachAnew(subscription)
+        this.#comeBack(subscription)
       else this.end(subscription, outcomeOf(ctrl))
     }
+  }
+
+  /** The node has detached the session. */
+  #comeBack(subscription: Subscription): void {
+    subscription.putOut()
+    this.#attachAnew(subscription)
   }
 
   #attachAnew(subscription: Subscription): void {

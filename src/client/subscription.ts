@@ -39,6 +39,8 @@ export class Subscription {
   /** The name of an open group, such as `live://1000`. Whoever attaches by `topic` instead becomes a member. */
   readonly visited: string | null
   isAttached = false
+  /** The node does not count the session as attached. It may, although `isAttached` is false: an attach also serves to make sure. */
+  isOut = false
   /** A request to attach is under way. */
   isAttaching = false
   /** True once it was attached. Only then does a reconnect attach it again. */
@@ -94,6 +96,12 @@ export class Subscription {
   }
 
   /** The connection is gone, or the server detached this session. */
+  putOut(): void {
+    this.detached()
+    this.isOut = this.wasAttached
+  }
+
+  /** Nothing is fetched until it is attached again. */
   detached(): void {
     this.isAttached = false
     this.isAttaching = false
