@@ -62,7 +62,10 @@ async function startBot() {
   }
   async function answer(chat, { seq, from, content }) {
     const reply = { from: 'demo:bot', content: `You said: ${textOf(content)}` }
-    if (from !== bot.user) await post(`topics/${chat}/messages`, reply, `answer ${chat} ${seq}`)
+    // It may have lost the right to write there. That must not end it, now or at each later start.
+    const refused = (error) => console.error(`no answer in ${chat}: ${error.message}`)
+    if (from !== bot.user)
+      await post(`topics/${chat}/messages`, reply, `answer ${chat} ${seq}`).catch(refused)
     answered.set(chat, seq)
   }
 

@@ -76,6 +76,28 @@ test('bot.mjs answers a chat that began while its connection was lost', { timeou
   expect({ stderr, status }).toEqual({ stderr: '', status: 0 })
 })
 
+test('bot.mjs goes on behind a message that it may not answer', { timeout: 90_000 }, () => {
+  const [program] = readFileSync(join(root, 'examples/bot.mjs'), 'utf8').split('// Somebody talks')
+  const story = `
+    const ann = await connect('demo:ann')
+    const end = (code) => node.close().then(() => process.exit(code))
+    await ann.subscribe(bot.user, { data: ({ from }) => from === bot.user && end(0) })
+    await ann.publish(bot.user, 'Hello')`
+  const muted = `
+    const eve = await connect('demo:ann')
+    const { topic } = (await eve.createGroup({})).subscription
+    await eve.set(topic, { sub: { user: bot.user, mode: 'JRP' } })
+    await eve.publish(topic, 'Hush')
+    while (!answered.has(topic)) await new Promise((resolve) => setTimeout(resolve, 10))`
+  const words = ['--input-type=module', '-e', program + muted + story]
+  const how = { cwd: root, encoding: 'utf8', timeout: 80_000 } as const
+  const { stderr, status } = spawnSync(process.execPath, words, how)
+  expect({ stderr, status }).toEqual({
+    stderr: expect.stringMatching(/^no answer in grp/),
+    status: 0,
+  })
+})
+
 test(
   'stock-bot.mjs answers on both sides of the leap of a restore',
   { timeout: 90_000 },
