@@ -7,7 +7,7 @@ import type { FoundInAll, FoundInTopic, SearchAnswer } from './found.ts'
 import { guarded } from './guarded.ts'
 import type { ClientEvents, ClientOptions, PublishOptions, SignUp } from './client-options.ts'
 import { LiveSession, type RequestOptions } from './live-session.ts'
-import { ifKnown, notSent, type CallOutcome } from './outcome.ts'
+import { ifKnown, notSent, unfit, type CallOutcome } from './outcome.ts'
 import { secretFields, type GetRequest } from './protocol.ts'
 import type { Ctrl, Data, Info, Meta, Pres, Secret, ServerObject, RequestVerb } from './protocol.ts'
 import type { RequestAnswer } from './requests.ts'
@@ -254,6 +254,8 @@ export class FlotillaClient {
     extra: { readonly search: string; readonly from?: string | undefined },
     data: object,
   ): Promise<SearchAnswer> {
+    if (!extra.search && !extra.from)
+      return { outcome: unfit('name a word to find'), params: {}, heard: [] }
     const collector = new Finds()
     this.#collectors.add(collector)
     const options = { extra, timeoutMs: this.#searchTimeoutMs }
@@ -354,6 +356,8 @@ export class FlotillaClient {
   }
 
   async #login(secret: Secret, verb: RequestVerb = 'login', more = {}): Promise<CallOutcome> {
+    // A node would take what stands behind it for a part of the password.
+    if (secret.scheme === 'basic' && /:/.test(secret.login)) return unfit('a login has no colon')
     const { outcome } = await this.request(verb, { ...secretFields(secret), ...more })
     this.#session.keepLogin(outcome, secret)
     return outcome

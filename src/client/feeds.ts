@@ -1,7 +1,14 @@
 import { deletedBy } from './deletions.ts'
 import { guarded } from './guarded.ts'
 import type { LiveSession } from './live-session.ts'
-import { isFinal, notSent, outcomeOf, unfit, type CallOutcome } from './outcome.ts'
+import {
+  isFinal,
+  notSent,
+  outcomeOf,
+  unfit,
+  type CallOutcome,
+  type FailOutcome,
+} from './outcome.ts'
 import type { Ctrl, Data, Meta, RequestVerb, ServerObject } from './protocol.ts'
 import { longTimeoutMs, type RequestAnswer } from './requests.ts'
 import type { Subscription, TopicHandlers } from './subscription.ts'
@@ -72,7 +79,8 @@ export class Feeds {
 
   /**
    * Until a topic is attached again, the node answers as to a stranger: it refuses, leaves out what members see, or says 304 and
-   * changes nothing (protocol.md 5.6). The program gets a failure that passes in the place of such an answer.
+   * changes nothing (protocol.md 5.6). The program gets a failure that passes in the place of such an answer. If it has
+   * not subscribed at all, a refusal says so.
    */
   ifAttached(verb: RequestVerb, topic: string, answer: RequestAnswer): RequestAnswer {
     const readers = this.of(topic)
@@ -86,7 +94,12 @@ export class Feeds {
       (code === 403 || code === 304 || answer.metas.length > 0)
     if (isRefused || (isOut && mayDiffer))
       return { outcome: notSent('not attached yet'), metas: [] }
-    return answer
+    if (verb !== 'get' || readers.length > 0 || code !== 403) return answer
+    const params = {
+      cure: 'subscribe to the topic first',
+      ...(answer.outcome as FailOutcome).params,
+    }
+    return { ...answer, outcome: outcomeOf({ code, text, params }) }
   }
 
   object(object: ServerObject): void {

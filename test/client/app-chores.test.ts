@@ -1,0 +1,53 @@
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { FlotillaClient } from '../../src/client/client.ts'
+import type { ClientOptions } from '../../src/client/client.ts'
+import { startNode, type EmbeddedNode } from '../../src/node/start-node.ts'
+
+/** What an app does beside plain messages (docs/integrating.md), on a real node. */
+let node: EmbeddedNode
+let users = 0
+const password = 'correct horse'
+
+beforeAll(async () => void (node = await startNode()))
+afterAll(() => node?.close())
+
+async function connected(options: Partial<ClientOptions> = {}): Promise<FlotillaClient> {
+  const client = new FlotillaClient({ addresses: [node.client], apiKey: node.apiKey, ...options })
+  onTestFinished(() => client.close())
+  await client.connect()
+  return client
+}
+
+async function person(options: Partial<ClientOptions> = {}): Promise<FlotillaClient> {
+  const client = await connected(options)
+  await client.createAccount({ login: `ann${++users}`, password })
+  return client
+}
+
+const refused = (cure: string) => ({ kind: 'fail', code: 400, text: expect.stringContaining(cure) })
+
+test('a login with a colon makes no account of the name before it', async () => {
+  const client = await connected()
+  expect(await client.createAccount({ login: 'shop:42', password })).toMatchObject(refused('colon'))
+  expect(await client.createAccount({ login: 'shop', password: 'with:colon' })).toMatchObject({
+    kind: 'ok',
+  })
+})
+
+test('a search for nothing says what it lacks', async () => {
+  const client = await person()
+  for (const topic of ['me', 'slf']) await client.subscribe(topic)
+  await client.publish('slf', 'soup')
+  expect((await client.search('slf', '')).outcome).toMatchObject(refused('word'))
+  expect((await client.searchAll('')).outcome).toMatchObject(refused('word'))
+  expect((await client.search('slf', '', { from: client.user! })).messages).toHaveLength(1)
+})
+
+test('a question that needs a subscription says so', async () => {
+  const client = await person()
+  const lacking = { code: 403, params: { cure: expect.stringContaining('subscribe') } }
+  expect((await client.searchAll('soup')).outcome).toMatchObject(lacking)
+  await client.subscribe('slf')
+  await client.leave('slf')
+  expect((await client.history('slf', {})).outcome).toMatchObject(lacking)
+})
