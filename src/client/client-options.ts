@@ -28,6 +28,8 @@ export interface ClientEvents {
 
 export interface PublishOptions extends RequestOptions {
   readonly head?: object
+  /** The `url` of each uploaded file that the message shows. A file that no message names is removed after a while. */
+  readonly attachments?: readonly string[]
   /**
    * The server sends the message to everybody but this session. The subscription fetches it
    * from history when a later message comes.

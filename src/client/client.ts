@@ -63,6 +63,11 @@ export class FlotillaClient {
     return this.#session.user
   }
 
+  /** Their newest login token, for files, push and the next start. It changes with each connection and each renewal. */
+  get token(): string | null {
+    return this.#session.token
+  }
+
   get isReady(): boolean {
     return this.#session.state === 'ready'
   }
@@ -170,9 +175,9 @@ export class FlotillaClient {
     content: unknown,
     options: PublishOptions = {},
   ): Promise<CallOutcome> {
-    const { head, noecho, key, ...others } = options
+    const { head, noecho, key, attachments, ...others } = options
     const body = { topic, noecho, head, content }
-    const extra = key === undefined ? others.extra : { ...others.extra, ...key }
+    const extra = key || attachments ? { attachments, ...others.extra, ...key } : others.extra
     return (await this.request('pub', body, { ...others, extra })).outcome
   }
 

@@ -94,6 +94,11 @@ export class LiveSession {
     return this.#state
   }
 
+  get token(): string | null {
+    const [first] = this.#secrets
+    return first?.scheme === 'token' ? first.token : null
+  }
+
   /** As in FlotillaClient. */
   get clusterTime(): number | null {
     const last = this.#lastTime

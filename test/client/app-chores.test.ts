@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { FlotillaClient } from '../../src/client/client.ts'
+import { FlotillaClient, Publisher } from '../../src/client/client.ts'
 import type { ClientOptions } from '../../src/client/client.ts'
 import { startNode, type EmbeddedNode } from '../../src/node/start-node.ts'
 
@@ -50,4 +50,21 @@ test('a question that needs a subscription says so', async () => {
   await client.subscribe('slf')
   await client.leave('slf')
   expect((await client.history('slf', {})).outcome).toMatchObject(lacking)
+})
+
+test('a file goes with the message that has it among its `attachments`', async () => {
+  const client = await person()
+  await client.subscribe('slf')
+  const headers = { 'x-tinode-apikey': node.apiKey, 'x-tinode-auth': `Token ${client.token}` }
+  const body = new FormData()
+  body.set('file', new Blob(['soup']), 'menu.txt')
+  const stored = await fetch(`http://${node.client}/v0/file/u/`, { method: 'POST', headers, body })
+  const { url } = ((await stored.json()) as { ctrl: { params: { url: string } } }).ctrl.params
+  const status = async () =>
+    (await fetch(`http://${node.client}${url}`, { method: 'HEAD', headers })).status
+  await new Publisher(client).publish('slf', 'The menu', { attachments: [url] })
+  expect(await status()).toBe(200)
+  // Only a file that was named goes with its last name.
+  await client.del('slf', 'msg', { delseq: [{ low: 1 }], hard: true })
+  await expect.poll(status, { timeout: 10_000 }).toBe(404)
 })

@@ -82,6 +82,18 @@ test('each renewal counts from its own time, also if the first connection has be
   }
 })
 
+test('the program can read the newest token, and none once it is logged out', async () => {
+  const { client, cluster, node, heard, renew } = await loggedIn()
+  const first = client.token
+  await renew()
+  expect(client.token).toBe([...cluster.tokens.keys()].at(-1))
+  expect(client.token).not.toBe(first)
+  cluster.tokens.clear()
+  node.cut()
+  await vi.waitUntil(() => heard.length >= 3 && client.isReady, 20_000)
+  expect(client.token).toBeNull()
+})
+
 test('a limited token is asked for once', async () => {
   const { daysPlanned, renew } = await loggedIn()
   await renew()
