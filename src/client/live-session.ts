@@ -1,5 +1,5 @@
 import type { Cancel } from '../ports.ts'
-import { clientProtocol } from '../wire/versions.ts'
+import { clientProtocol, reactionsProtocol } from '../wire/versions.ts'
 import { Connection, keyRefused, nothingHeard, notInTime } from './connection.ts'
 import { askForBest, type Discovery } from './discovery.ts'
 import { whyNotToSend } from './expected-answers.ts'
@@ -265,7 +265,8 @@ export class LiveSession {
     const asksToRest = this.#options.longPauses === true && this.#longestPause.isPossible(now)
     const extra = asksToRest ? { heartbeat: maxHeartbeatS } : undefined
     const lang = this.#options.language ?? (globalThis as Browser).navigator?.language ?? 'en-US'
-    const hi = { ver: clientProtocol, ua, lang, ...(this.#device && { dev: this.#device }) }
+    const ver = this.#options.reactions === true ? reactionsProtocol : clientProtocol
+    const hi = { ver, ua, lang, ...(this.#device && { dev: this.#device }) }
     this.#direct('hi', hi, extra, ({ outcome }) => {
       if (outcome.kind !== 'ok') {
         this.#connection?.close(`hi: ${outcome.text}`)
@@ -378,9 +379,7 @@ export class LiveSession {
 
 const readyOutcome = outcomeOf({ code: 201, text: 'created' })
 
-interface Browser {
-  readonly navigator?: { readonly language?: string }
-}
+type Browser = { readonly navigator?: { readonly language?: string } }
 
 /** Clears a value (docs/protocol.md 2). */
 const noDevice = '\u2421'

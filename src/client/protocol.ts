@@ -17,6 +17,12 @@ export interface Data {
   readonly seq: number
   readonly head?: Readonly<Record<string, unknown>>
   readonly content: unknown
+  /** With the option `reactions`: those that it had when it was read. Readers of a channel are told no `users`. */
+  readonly react?: readonly {
+    readonly val: string
+    readonly count: number
+    readonly users?: readonly string[]
+  }[]
 }
 
 export interface TopicDesc {

@@ -27,6 +27,8 @@ export interface LiveSessionOptions {
    * dead connection is noticed later. Default: false.
    */
   readonly longPauses?: boolean
+  /** Hear of reactions as `pres`, and get those of old messages as their `react`. Default: false. */
+  readonly reactions?: boolean
   /** Pause between two rounds over the addresses, ms. */
   readonly backoff?: { readonly minMs: number; readonly maxMs: number }
 }

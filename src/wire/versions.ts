@@ -33,3 +33,6 @@ export const dataFormat = 1
  * (protocol.md 2.3).
  */
 export const clientProtocol = '0.25'
+
+/** What a client says in its place to hear of reactions (protocol.md 13.3). */
+export const reactionsProtocol = '0.26'

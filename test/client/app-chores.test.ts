@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { FlotillaClient, Publisher } from '../../src/client/client.ts'
-import type { ClientOptions } from '../../src/client/client.ts'
+import type { ClientOptions, Pres } from '../../src/client/client.ts'
 import { startNode, type EmbeddedNode } from '../../src/node/start-node.ts'
 
 /** What an app does beside plain messages (docs/integrating.md), on a real node. */
@@ -67,4 +67,19 @@ test('a file goes with the message that has it among its `attachments`', async (
   // Only a file that was named goes with its last name.
   await client.del('slf', 'msg', { delseq: [{ low: 1 }], hard: true })
   await expect.poll(status, { timeout: 10_000 }).toBe(404)
+})
+
+test('a client that asks for reactions hears of them, and finds them in history', async () => {
+  const [ann, bob] = [await person({ reactions: true }), await person()]
+  const heard: Pres[] = []
+  const { topic } = (await ann.createGroup({}, { pres: (it) => heard.push(it) })).subscription!
+  await ann.publish(topic, 'soup')
+  await bob.subscribe(topic)
+  await bob.set(topic, { react: { seq: 1, val: '👍' } })
+  const news = expect.objectContaining({ what: 'react', seq: 1, val: '👍', act: bob.user })
+  await expect.poll(() => heard).toContainEqual(news)
+  const [message] = (await ann.history(topic, {})).messages
+  expect(message?.react).toMatchObject([{ val: '👍', count: 1, users: [bob.user] }])
+  expect(ann.serverParams['reactions']).toContain('👍')
+  expect((await bob.history(topic, {})).messages[0]).not.toHaveProperty('react')
 })
