@@ -95,7 +95,7 @@ export class MessageList {
         meta: (meta) => this.#remove(deletedBy({ meta })),
         attached: () => this.#catchUp(turn),
         rights: () => this.#catchUp(turn),
-        ended: (why) => turn === this.#turn && this.#change({ ended: why }),
+        ended: (why) => turn === this.#turn && this.#end(why),
       })
       if (turn !== this.#turn) {
         if (subscription) this.#client.stop(subscription)
@@ -108,6 +108,12 @@ export class MessageList {
       if (isFinal(outcome)) return this.#change({ ended: outcome })
       await this.#pause()
     }
+  }
+
+  /** A page that is under way will be refused, and that must not take the place of the reason. */
+  #end(why: CallOutcome): void {
+    this.#turn++
+    this.#change({ ended: why })
   }
 
   /** Who is away or may not read hears of no deletions, and gets no history. */

@@ -165,6 +165,21 @@ test('a list that has ended says so no more once it reads the topic again', asyn
   await vi.waitFor(() => expect(list.current().ended).toBeNull(), 10_000)
 })
 
+test('a list keeps saying that its user was removed, although its page is refused behind that', async () => {
+  const { ann, bob, topic, list: first } = await listOfMember()
+  const history = bob.client.history.bind(bob.client)
+  const refused = Promise.withResolvers<void>()
+  bob.client.history = async (...asked) => {
+    await ann.client.del(topic, 'sub', { user: bob.user })
+    await expect.poll(() => first.current().ended).not.toBeNull()
+    return await history(...asked).finally(() => setImmediate(refused.resolve))
+  }
+  const list = new MessageList(bob.client, topic)
+  list.subscribe(() => {})
+  await refused.promise
+  expect(list.current().ended).toMatchObject({ code: 205 })
+})
+
 test('a list says that it has ended for as long as its user may not read', async () => {
   const [ann, bob] = [await person(), await person()]
   const { topic } = await read(ann.client, 'new')
