@@ -3,9 +3,10 @@ import type { MessageRouter } from '../peer/message-router.ts'
 import type { Peers } from '../peer/peers.ts'
 import { PeerRequests } from '../peer/requests.ts'
 import type { Respond } from '../peer/requests.ts'
-import type { Clock, Metrics, Timers } from '../ports.ts'
+import type { Clock, Gauge, Link, Metrics, Timers } from '../ports.ts'
 import type { PollAnswer, PollRelay, PollRequest } from '../session/long-polling.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
+import { PollWindow } from './poll-window.ts'
 
 /** A poll is held for up to 25 s by the node that has the session. Above: its answer counts as lost, ms. */
 const answerMs = 40_000
@@ -17,7 +18,9 @@ export interface PollRelayDeps {
   readonly self: NodeIndex
   readonly bootId: number
   readonly node: { readonly timers: Timers; readonly clock: Clock; readonly metrics: Metrics }
-  readonly peers: Pick<Peers, 'post' | 'isUp'>
+  readonly peers: Pick<Peers, 'post' | 'isUp'> & {
+    linkTo(node: NodeIndex): Pick<Link, 'whenArrived'> | undefined
+  }
   readonly router: MessageRouter
   /** Serves what other nodes pass on. */
   serve(request: PollRequest): Promise<PollAnswer>
@@ -37,11 +40,17 @@ export class PeerPollRelay implements PollRelay {
   readonly #downs = new Map<NodeIndex, number>()
   /** Nodes whose last message has found its poll here. Their probe comes right behind it. */
   readonly #taken = new Set<NodeIndex>()
+  readonly #windows = new Map<NodeIndex, PollWindow>()
+  readonly #waiting: Gauge
 
   constructor(deps: PollRelayDeps) {
     const { bootId, node, peers, router } = deps
     this.self = deps.self
     this.#deps = deps
+    this.#waiting = node.metrics.gauge(
+      'poll_messages_waiting',
+      'Messages from and to clients that poll through another node, which wait for room on the link',
+    )
     this.#requests = new PeerRequests({
       post: (to, message) => peers.post(to, message),
       bootId,
@@ -57,14 +66,22 @@ export class PeerPollRelay implements PollRelay {
   /** If a message may have been lost on the way, the session counts as gone: its client would go on with a gap (P4). */
   ask(to: NodeIndex, request: PollRequest): Promise<PollAnswer | 'unreachable'> {
     return new Promise((resolve) => {
-      if (!this.#deps.peers.isUp(to)) return resolve('unreachable')
-      this.#requests.ask(to, request, answerMs, (answer, end) => {
-        if (Buffer.isBuffer(answer)) this.#taken.add(to)
-        if (end === 'answer') resolve(answer as PollAnswer)
-        else if (end === 'not-sent') resolve('unreachable')
-        // What a client has sent may wait there for long, while its session takes no more.
-        else resolve(end === 'timeout' && request.message !== null ? null : 'gone')
-      })
+      const { address, message, missed } = request
+      const bytes = (message ?? missed)?.length
+      const send = (): void => this.#send(to, request, resolve)
+      if (bytes === undefined || address === undefined || !this.#deps.peers.isUp(to)) send()
+      else this.#windowOf(to).offer(address, bytes, send, () => resolve('unreachable'))
+    })
+  }
+
+  #send(to: NodeIndex, request: PollRequest, done: (it: PollAnswer | 'unreachable') => void): void {
+    if (!this.#deps.peers.isUp(to)) return done('unreachable')
+    this.#requests.ask(to, request, answerMs, (answer, end) => {
+      if (Buffer.isBuffer(answer)) this.#taken.add(to)
+      if (end === 'answer') done(answer as PollAnswer)
+      else if (end === 'not-sent') done('unreachable')
+      // What a client has sent may wait there for long, while its session takes no more.
+      else done(end === 'timeout' && request.message !== null ? null : 'gone')
     })
   }
 
@@ -79,21 +96,37 @@ export class PeerPollRelay implements PollRelay {
     this.#requests.close()
   }
 
-  /** A message for a poll whose node has gone meanwhile, or is not linked yet, waits for the next poll. */
+  /** A message for a poll waits for the next one if the other node has gone meanwhile, is not linked yet, or its link has no room in time. */
   async #serve(from: NodeIndex, request: PollRequest, reply: Respond): Promise<void> {
     const downs = this.#downs.get(from)
     // This node may have given up the poll, and told a client that was no longer there.
     const isDropped = request.sid === probe.sid && !this.#taken.delete(from)
     const answer = await this.#deps.serve(request)
     if (!Buffer.isBuffer(answer)) return reply(isDropped ? null : answer)
-    if (this.#downs.get(from) === downs && this.#deps.peers.isUp(from)) {
+    const { sid, address = '' } = request
+    const giveBack = (): void => void this.#giveBack(sid, answer, reply)
+    const send = (): void => {
+      if (this.#downs.get(from) !== downs || !this.#deps.peers.isUp(from)) return giveBack()
       reply(answer)
-      this.#deps.underWay(request.sid, this.#hasCaughtUp(from))
-    } else {
-      reply(await this.#deps.serve({ sid: request.sid, message: null, missed: answer }))
-      this.#deps.underWay(request.sid, true)
+      this.#deps.underWay(sid, this.#hasCaughtUp(from))
     }
+    this.#windowOf(from).offer(address, answer.length, send, giveBack)
   }
+
+  async #giveBack(sid: string, missed: Buffer, reply: Respond): Promise<void> {
+    reply(await this.#deps.serve({ sid, message: null, missed }))
+    this.#deps.underWay(sid, true)
+  }
+
+  #windowOf(node: NodeIndex): PollWindow {
+    return this.#windows.getOrInsertComputed(node, () => {
+      const link = () => this.#deps.peers.linkTo(node)
+      return new PollWindow({ link, timers: this.#deps.node.timers, counted: this.#counted })
+    })
+  }
+
+  readonly #counted = (): void =>
+    this.#waiting.set(this.#windows.values().reduce((sum, it) => sum + it.waiting, 0))
 
   /** A link keeps its order: a node that answers has dealt with all that was sent to it before. */
   #hasCaughtUp(node: NodeIndex): Promise<boolean> {

@@ -37,7 +37,7 @@ import type {
   SessionConnection,
 } from './client-protocol.ts'
 import { ProtocolServer } from './protocol-server.ts'
-import { ReadMeter } from './read-meter.ts'
+import { httpPayer, ReadMeter } from './read-meter.ts'
 import { TurnFlusher } from './turn-flusher.ts'
 import type { FlusherOptions } from './turn-flusher.ts'
 import { Session } from './session.ts'
@@ -187,7 +187,7 @@ export class ClientServer {
   }
 
   #longPolling(relay: PollRelay | undefined): LongPolling {
-    const { clock, timers, newConnections } = this.#deps
+    const { clock, timers, newConnections, topics } = this.#deps
     return new LongPolling({
       clock,
       timers,
@@ -196,6 +196,7 @@ export class ClientServer {
       unfinished: this.#unfinished,
       relay,
       newConnections,
+      charge: (address, ms) => topics.debts.charge(httpPayer(address), ms),
       admits: (address) => this.#http.admits(address),
       begin: (connection, address) => this.#begin(connection, address) !== null,
     })

@@ -43,6 +43,8 @@ export class LongPoll implements ClientConnection {
   #isAsked = false
   /** The last message may still come back, or be lost with the node that passes it on. */
   #isUnderWay = false
+  /** That message is counted under this name: it may wait for room on the link to that node. */
+  readonly #passing = { cut: (): void => this.cut() }
   /** Senders that wait while the session takes no more. */
   #paused: (() => void)[] | null = null
 
@@ -104,6 +106,7 @@ export class LongPoll implements ClientConnection {
    */
   async waitFor(passed: Promise<boolean> | true): Promise<void> {
     if (!(await passed)) this.cut()
+    this.#bounds.untaken.taken(this.#passing)
     this.#isUnderWay = false
     this.#hand()
   }
@@ -152,6 +155,7 @@ export class LongPoll implements ClientConnection {
     this.#end('gone')
     if (this.#isGone) return
     this.#isGone = true
+    this.#bounds.untaken.taken(this.#passing)
     this.#clear()
     this.#onGone()
   }
@@ -174,6 +178,7 @@ export class LongPoll implements ClientConnection {
     if (message !== undefined) {
       this.#count(-message.length)
       this.#bounds.untaken.taken(this, 1)
+      this.#bounds.untaken.wait(this.#passing, [message])
       this.progress++
       this.#isUnderWay = true // at once: the next poll may have come with the same read of a link
       this.#end(message)

@@ -4,6 +4,7 @@ import { isNodeIndex } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Clock, Timers } from '../ports.ts'
 import { timeText } from '../edge/times.ts'
+import { work } from '../edge/work-debts.ts'
 import type { MessageBounds } from '../wire/oversize-filter.ts'
 import type { RequestIdentity } from '../wire/request-id.ts'
 import { isProbe, probeAnswer } from './connection.ts'
@@ -33,6 +34,8 @@ export interface PollRequest {
   readonly tooLarge?: RequestIdentity
   /** A poll got this, and its client had hung up: it goes with the next poll. */
   readonly missed?: Buffer
+  /** That of the client: addresses take turns on a full link. Without it `missed` does not wait. Nodes up to 0.4.9 name none. */
+  readonly address?: string
 }
 
 /** Null: done, or nothing came in time. `gone`: there is no such session. */
@@ -53,6 +56,8 @@ export interface LongPollingDeps {
   readonly unfinished: UnfinishedMessages
   readonly relay: PollRelay | undefined
   readonly newConnections: Pick<NewConnections, 'requestedBy'>
+  /** Charges the address for work, ms, as for other plain HTTP. Only its next request waits for the debt. */
+  charge(address: string, ms: number): void
   /** Whether one more session may begin. If not, the HTTP status that says so. */
   admits(address: string): 429 | 503 | null
   /** Begins a session on this connection. False: it cannot be had now. */
@@ -62,6 +67,8 @@ export interface LongPollingDeps {
 /** How long an unreachable node is asked again before its sessions count as lost, ms, and how often. */
 const patienceMs = 15_000
 const retryMs = 500
+/** No id of a session is longer, characters. Above: no other node is asked. */
+const maxSidLength = 64
 
 /**
  * Sessions over plain HTTP (protocol.md 1.4), for clients behind proxies that pass no WebSocket. The id of
@@ -131,11 +138,11 @@ export class LongPolling {
   }
 
   async #handle(call: HttpCall): Promise<void> {
-    const { request, response, query, address } = call
+    const { request, query, address } = call
     const sid = query.get('sid') ?? ''
     if (sid === '') return this.#open(call)
     this.#chargeUser(sid, request)
-    if (!hasBody(request)) return this.#poll(sid, response)
+    if (!hasBody(request)) return this.#poll(sid, call)
     const sender = { hoards: () => this.#cut(sid, request) }
     const holds = (bytes: number): void => this.#deps.unfinished.holds(address, sender, bytes)
     try {
@@ -161,19 +168,22 @@ export class LongPolling {
 
   /** Reads a message and gives it to its session. */
   async #take(call: HttpCall, sid: string, holds: (bytes: number) => void): Promise<void> {
-    const { response } = call
+    const { response, address } = call
     // A connection that breaks in the middle of a body fails this request, and not those behind it.
     const body = await this.#reading.inTurn(sid, response, () =>
       readMessageBody(call, this.#deps.messageBounds, holds).catch(() => null),
     )
     if (body === null) return
     if (body.kind === 'endless') return this.#refuse(response, 413, 'too large')
-    if (body.kind === 'message' && body.bytes.length === 0) return this.#poll(sid, response)
+    if (body.kind === 'message' && body.bytes.length === 0) return this.#poll(sid, call)
     const message = body.kind === 'message' ? body.bytes : null
     const tooLarge = body.kind === 'message' ? {} : { tooLarge: body.request }
     const since = this.#deps.clock.monotonic()
-    const give = () => this.#ask({ sid, message, ...tooLarge }, response, since)
-    this.#answer(response, await this.#giving.inTurn(sid, response, give))
+    const give = () => this.#ask({ sid, message, address, ...tooLarge }, response, since)
+    const answer = await this.#giving.inTurn(sid, response, give)
+    // Otherwise its session pays for it.
+    if (answer === 'gone') this.#deps.charge(address, (message?.length ?? 0) * work.byteIn)
+    this.#answer(response, answer)
   }
 
   #open({ response, address }: HttpCall): void {
@@ -195,12 +205,13 @@ export class LongPolling {
   }
 
   /** A message for a client that has hung up meanwhile waits for its next poll. */
-  async #poll(sid: string, response: ServerResponse): Promise<void> {
-    const answer = await this.#ask({ sid, message: null }, response)
+  async #poll(sid: string, { response, address }: HttpCall): Promise<void> {
+    const answer = await this.#ask({ sid, message: null, address }, response)
     if (!Buffer.isBuffer(answer)) return this.#answer(response, answer)
-    const giveBack = (): void => void this.#ask({ sid, message: null, missed: answer })
+    if (!this.#polls.has(sid)) this.#deps.charge(address, answer.length * work.byteOut) // it has crossed a link
+    const back = { sid, message: null, missed: answer }
     this.underWay(sid, true) // if the session is here, it goes on when this has run
-    if (response.destroyed) return giveBack()
+    if (response.destroyed) return void this.#ask(back) // at once, or the next message would overtake it
     // The message has left the queue of its session, but it stays in memory if the client does not read the response.
     const { untaken } = this.#deps.queueBounds
     const { socket } = response.req
@@ -209,7 +220,8 @@ export class LongPolling {
     response.once('close', () => {
       untaken.taken(reader)
       // Node 26.0 (but not 26.15) calls a response finished whose write was cut or has failed. Its socket has the error.
-      if (socket.errored !== null || !response.writableFinished) giveBack()
+      if (socket.errored !== null || !response.writableFinished)
+        void this.#ask({ ...back, address })
     })
     this.#answer(response, answer)
   }
@@ -226,7 +238,7 @@ export class LongPolling {
     const { relay, clock, timers } = this.#deps
     const node = Number.parseInt(request.sid.split('-')[0] as string, 36)
     if (relay === undefined || node === relay.self) return this.#serve(request)
-    if (!isNodeIndex(node)) return 'gone'
+    if (!isNodeIndex(node) || request.sid.length > maxSidLength) return 'gone'
     for (;;) {
       const answer = await relay.ask(node, request)
       if (answer !== 'unreachable') return answer

@@ -1,11 +1,21 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { PeerPollRelay } from '../../src/node/poll-relay.ts'
+import type { PollRelayDeps } from '../../src/node/poll-relay.ts'
+import { maxPollWaitMs, pollWindowBytes } from '../../src/node/poll-window.ts'
 import { MessageRouter } from '../../src/peer/message-router.ts'
 import { noMetrics } from '../../src/ports.ts'
 import type { PollAnswer, PollRequest } from '../../src/session/long-polling.ts'
 import { VirtualTime } from '../group/virtual-time.ts'
 import { FaultyProxy } from '../peer/faulty-proxy.ts'
-import { introduce, realClock, realTimers, startNode, until } from '../peer/surroundings.ts'
+import {
+  allUp,
+  introduce,
+  patientSettings,
+  realClock,
+  realTimers,
+  startNode,
+  until,
+} from '../peer/surroundings.ts'
 
 const poll = { sid: '2-secret', message: null }
 const turn = () => new Promise((resolve) => setImmediate(resolve))
@@ -15,6 +25,7 @@ function twoNodes() {
   const time = new VirtualTime()
   const served: { request: PollRequest; answer: (it: PollAnswer) => void }[] = []
   const underWay: Promise<boolean>[] = []
+  const pings: ((hasArrived: boolean) => void)[] = []
   const routers = [new MessageRouter(noMetrics), new MessageRouter(noMetrics)]
   const [near, far] = routers.map(
     (router, at) =>
@@ -25,6 +36,7 @@ function twoNodes() {
         router,
         peers: {
           isUp: () => true,
+          linkTo: () => ({ whenArrived: (tell) => pings.push(tell) > 0 }),
           post: (to, message) => {
             queueMicrotask(() => routers[to - 1]!.receive(at + 1, message))
             return true
@@ -34,7 +46,7 @@ function twoNodes() {
         underWay: (_, passed) => void underWay.push(Promise.resolve(passed)),
       }),
   )
-  return { time, served, underWay, near: near!, far: far! }
+  return { time, served, underWay, pings, near: near!, far: far! }
 }
 
 test('P4: a message for a poll whose node has gone waits for the next poll', async () => {
@@ -90,29 +102,100 @@ test('P4: a message has not passed if the other node had given up its poll', asy
   expect(await Promise.all(underWay)).toEqual([true, false])
 })
 
+const large = Buffer.alloc(pollWindowBytes)
+
+test('P10: messages wait for room on the link, and addresses take turns; polls pass them', async () => {
+  const { served, pings, near } = twoNodes()
+  for (const address of 'aaaab') void near.ask(2, { ...poll, address, message: large })
+  void near.ask(2, { ...poll, address: 'c' })
+  void near.ask(2, { ...poll, missed: large }) // it must come before the answer to the probe
+  await turn()
+  const order = () => served.map(({ request }) => request.address ?? '-').join('')
+  expect(order()).toBe('ac-')
+  while (pings.length > 0) pings.shift()!(true)
+  await turn()
+  expect(order()).toBe('ac-aaba')
+})
+
+test('a message that finds no room in time is not sent, and may be sent again', async () => {
+  const { time, served, pings, near } = twoNodes()
+  const send = () => near.ask(2, { ...poll, address: 'a', message: large })
+  const [, ...late] = [send(), send(), send()]
+  await time.advance(maxPollWaitMs)
+  expect(await Promise.all(late)).toEqual(['unreachable', 'unreachable'])
+  void send()
+  pings.shift()!(true)
+  await turn()
+  expect(served).toHaveLength(2)
+})
+
+test.each(['time', 'link'])(
+  'P4: an answer goes back if its %s ends while it waits',
+  async (end) => {
+    const { time, served, underWay, pings, near, far } = twoNodes()
+    const [, second] = [near.ask(2, poll), near.ask(2, poll)]
+    await turn()
+    for (const { answer } of served) answer(large)
+    await turn()
+    if (end === 'time') await time.advance(maxPollWaitMs)
+    else {
+      far.down(1)
+      pings.shift()!(false)
+    }
+    expect(served.at(-1)!.request.missed?.length).toBe(large.length)
+    served.at(-1)!.answer(null)
+    expect([await second, await underWay[1]]).toEqual([null, true])
+  },
+)
+
+/** A node with real links. */
+async function linked(self: number, deps: Pick<PollRelayDeps, 'serve' | 'underWay'>) {
+  const router = new MessageRouter(noMetrics)
+  const handlers = {
+    message: router.receive.bind(router),
+    up() {},
+    down: (it: number) => relay.down(it),
+  }
+  const settings = { ...patientSettings, maxQueueBytes: 4 * pollWindowBytes }
+  const node = await startNode({ index: self }, { handlers, settings })
+  const relay: PeerPollRelay = new PeerPollRelay({
+    ...deps,
+    self,
+    bootId: 1,
+    node: { timers: realTimers, clock: realClock, metrics: noMetrics },
+    router,
+    peers: node.peers,
+  })
+  onTestFinished(() => [relay, node].forEach((it) => it.close()))
+  return { ...node, relay }
+}
+
+test.each(['message', 'missed', 'answer'])(
+  'P10: many of a kind do not overflow a link: %s',
+  async (kind) => {
+    const bytes = Buffer.alloc(128 * 1024)
+    const serve = async ({ sid }: PollRequest) => (sid && kind === 'answer' ? bytes : null)
+    const [near, far] = await Promise.all([1, 2].map((it) => linked(it, { serve, underWay() {} })))
+    introduce([near!, far!])
+    await until(() => allUp([near!, far!]), 'both directions')
+    const request = { ...poll, address: 'a', ...(kind !== 'answer' && { [kind]: bytes }) }
+    const answers = await Promise.all(Array.from({ length: 48 }, () => near!.relay.ask(2, request)))
+    expect(answers).not.toContain('gone')
+  },
+)
+
 test('a session goes on whose node is asked before its own link is up', async () => {
   const waiting = Buffer.from('{"data":{"seq":1}}')
   const served: PollRequest[] = []
   const underWay: (Promise<boolean> | true)[] = []
-  const start = async (self: number) => {
-    const router = new MessageRouter(noMetrics)
-    const handlers = { message: router.receive.bind(router), up() {}, down() {} }
-    const node = await startNode({ index: self }, { handlers })
-    const relay = new PeerPollRelay({
-      self,
-      bootId: 1,
-      node: { timers: realTimers, clock: realClock, metrics: noMetrics },
-      router,
-      peers: node.peers,
+  const start = (self: number) =>
+    linked(self, {
       serve: (request) => {
         served.push(request)
         return Promise.resolve((request.message ?? request.missed) ? null : waiting)
       },
       underWay: (_, passed) => void underWay.push(passed),
     })
-    onTestFinished(() => [relay, node].forEach((it) => it.close()))
-    return { ...node, relay }
-  }
   const [near, far] = [await start(1), await start(2)]
   const proxy = await FaultyProxy.to(() => near.peers.port)
   onTestFinished(() => proxy.close())

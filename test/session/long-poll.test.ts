@@ -1,11 +1,12 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Socket } from 'node:net'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { work } from '../../src/edge/work-debts.ts'
 import { MemoryShare } from '../../src/limits.ts'
 import { LongPoll } from '../../src/session/long-poll.ts'
 import type { PollDone } from '../../src/session/long-poll.ts'
 import { pollKeepAliveMs } from '../../src/session/long-polling.ts'
-import type { PollRelay } from '../../src/session/long-polling.ts'
+import type { PollRelay, PollRequest } from '../../src/session/long-polling.ts'
 import { UntakenFrames } from '../../src/session/untaken-frames.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually, stockKey, TestEdge } from './edge-fixture.ts'
@@ -77,11 +78,12 @@ test('P4: a message that comes back is not overtaken by the next, although two p
   expect(got).toEqual(['one'])
 })
 
-test('above the bound of all, the client that has not polled for longest is cut', () => {
+test('above the bound of all, the client that has not polled for longest is cut', async () => {
   const { time, limits, poll, gone } = opened()
   const idle = new LongPoll('', limits, time, () => {})
   for (const each of [poll, idle]) each.push(Buffer.alloc(400_000))
   poll.poll(() => {})
+  await poll.waitFor(true)
   poll.push(Buffer.alloc(700_000))
   time.advance(0)
   expect([poll.isOpen, poll.waiting, idle.isOpen, idle.waiting, gone()]).toEqual([
@@ -152,4 +154,40 @@ test('so is one that comes when the connection has been cut, but its response do
   await cut.ended
   await eventually(() => (edge.counts.get('session_untaken_bytes') ?? 0) === 0)
   expect([cut.received.length, givenBack]).toEqual([0, [message]])
+})
+
+test('P10: a message counts until it has passed, as while it waits for room on a link', async () => {
+  const { time, limits, poll } = opened()
+  const other = new LongPoll('', limits, time, () => {})
+  for (const each of [poll, other]) {
+    each.push(Buffer.alloc(600_000))
+    each.poll(() => {})
+  }
+  await other.waitFor(true)
+  other.push(Buffer.alloc(600_000))
+  time.advance(0)
+  expect([poll.isOpen, other.isOpen]).toEqual([false, true])
+})
+
+test.each([
+  { what: 'a message for no session', body: Buffer.alloc(100_000), price: work.byteIn },
+  { what: 'an answer from another node', body: null, price: work.byteOut },
+])('P10: the address pays for $what', async ({ body, price }) => {
+  const relay: PollRelay = { self: 1, ask: async () => (body ? 'gone' : Buffer.alloc(100_000)) }
+  await using edge = await TestEdge.open({}, [], undefined, relay)
+  const charge = vi.spyOn(edge.topics.debts, 'charge')
+  const url = `http://127.0.0.1:${edge.port}/v0/channels/lp?apikey=${stockKey}&sid=2-elsewhere`
+  await fetch(url, { method: 'POST', body })
+  expect(charge.mock.calls).toContainEqual(['http 127.0.0.1', 100_000 * price])
+})
+
+test('P10: another node hears whose request it is, and nothing of an id that is too long', async () => {
+  const asked: PollRequest[] = []
+  const relay: PollRelay = { self: 1, ask: async (_, request) => (asked.push(request), 'gone') }
+  await using edge = await TestEdge.open({}, [], undefined, relay)
+  const url = `http://127.0.0.1:${edge.port}/v0/channels/lp?apikey=${stockKey}&sid=2-`
+  for (const secret of ['short', 'x'.repeat(10_000)])
+    for (const body of [null, '{}'])
+      expect((await fetch(url + secret, { method: 'POST', body })).status).toBe(403)
+  expect(asked.map(({ address }) => address)).toEqual(['127.0.0.1', '127.0.0.1'])
 })

@@ -91,7 +91,11 @@ export class PollNode {
       self: index,
       bootId: world.starts,
       node: { clock, timers, metrics: noMetrics },
-      peers: { isUp: (to) => this.#up.has(to), post: (to, message) => this.#post(to, message) },
+      peers: {
+        isUp: (to) => this.#up.has(to),
+        post: (to, message) => this.#post(to, message),
+        linkTo: () => undefined,
+      },
       router,
       serve: (request) => this.#polling.serve(request),
       underWay: (sid, passed) => this.#polling.underWay(sid, passed),
@@ -105,6 +109,7 @@ export class PollNode {
       unfinished: new UnfinishedMessages(memory, { add() {} }),
       relay,
       newConnections: this.edge.deps.newConnections,
+      charge() {},
       admits: () => null,
       begin: (poll) => this.#begin(poll),
     })
