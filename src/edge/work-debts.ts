@@ -96,6 +96,8 @@ const payEveryMs = 5
 const latestMs = 2 * payEveryMs
 /** Users whose latest work is remembered. Above: the one not seen for longest begins anew. */
 const maxRemembered = 16_384
+/** Waiters that have gone are taken out of a line when it has doubled, and is at least so long. */
+const leastTidied = 64
 
 interface Debt {
   /** Work that was done for the user and is not paid yet, ms. */
@@ -108,8 +110,15 @@ interface Debt {
   newUntil: number
 }
 
+interface Waiter {
+  readonly goOn: () => void
+  readonly isGone: (() => boolean) | undefined
+}
+
 interface Debtor extends Debt {
-  waiting: (() => void)[]
+  waiting: Waiter[]
+  /** The length at which `waiting` is tidied next. */
+  tidyAt: number
 }
 
 /** Says whether users wait for the work of others: both must be so (pressure.ts). */
@@ -232,23 +241,30 @@ export class WorkDebts {
     return relief
   }
 
-  /** Calls `then` when the user may cause more work: at once, or when the debt is paid. */
-  whenPaid(payer: string, then: () => void): void {
+  /**
+   * Calls `then` when the user may cause more work: at once, or when the debt is paid. Once `isGone` is true, the wait may be
+   * dropped. Give it for a connection: no bound counts those that have closed, and this would keep them in memory.
+   */
+  whenPaid(payer: string, then: () => void, isGone?: () => boolean): void {
     const debtor = this.#debtors.get(payer)
     if (debtor === undefined) return then()
     this.#waits.add()
-    debtor.waiting.push(then)
+    if (debtor.waiting.length >= debtor.tidyAt) {
+      debtor.waiting = debtor.waiting.filter(isThere)
+      debtor.tidyAt = Math.max(leastTidied, 2 * debtor.waiting.length)
+    }
+    debtor.waiting.push({ goOn: then, isGone })
   }
 
-  /** Resolves when the user may cause more work. */
-  paid(payer: string): Promise<void> | undefined {
+  /** Resolves when the user may cause more work; perhaps never, once `isGone` is true. */
+  paid(payer: string, isGone?: () => boolean): Promise<void> | undefined {
     if (!this.isInDebt(payer)) return undefined
-    return new Promise((resolve) => this.whenPaid(payer, resolve))
+    return new Promise((resolve) => this.whenPaid(payer, resolve, isGone))
   }
 
   #begin(payer: string, { ms, at, heavyAt, newUntil }: Debt): void {
     this.#debts.delete(payer)
-    this.#debtors.set(payer, { ms, at, heavyAt, newUntil, waiting: [] })
+    this.#debtors.set(payer, { ms, at, heavyAt, newUntil, waiting: [], tidyAt: leastTidied })
     this.#count.set(this.#debtors.size)
     if (this.#paying !== null) return
     this.#paidAt = at
@@ -278,7 +294,7 @@ export class WorkDebts {
       this.#paying = null
     }
     for (const [payer, debtor] of free) {
-      if (isFree) for (const then of debtor.waiting) then()
+      if (isFree) for (const { goOn } of debtor.waiting) goOn()
       else this.#wakeOne(payer, debtor, now)
     }
   }
@@ -293,14 +309,18 @@ export class WorkDebts {
   }
 
   /** The others follow with the next payments: what begins in one moment is in the way of everybody else, however little it is. */
-  #wakeOne(payer: string, { waiting, newUntil }: Debtor, at: number): void {
-    waiting.shift()?.()
+  #wakeOne(payer: string, { waiting, tidyAt, newUntil }: Debtor, at: number): void {
+    const first = waiting.findIndex(isThere)
+    if (first < 0) return
+    waiting.splice(0, first)
+    waiting.shift()?.goOn()
     if (waiting.length === 0) return
     if (!this.#debtors.has(payer))
       this.#begin(payer, { ms: allowanceMs, at, heavyAt: at, newUntil })
     const debtor = this.#debtors.get(payer) as Debtor
-    for (const then of debtor.waiting) waiting.push(then) // not the other way round: these may be very many
+    for (const waiter of debtor.waiting) waiting.push(waiter) // not the other way round: these may be very many
     debtor.waiting = waiting
+    debtor.tidyAt = tidyAt
   }
 
   /** Sees whether users wait for others. Returns true while somebody is in debt. */
@@ -318,4 +338,8 @@ export class WorkDebts {
     this.#share.used(now)
     this.#pressure.heavy(payer, now)
   }
+}
+
+function isThere({ isGone }: Waiter): boolean {
+  return isGone?.() !== true
 }

@@ -35,10 +35,12 @@ export class FrameMeter {
   whenPaid(then: () => void): void {
     if (this.#sender.isShared) return then()
     const release = holdReading(this.socket)
-    this.#debts.whenPaid(this.#sender.payer, () => {
+    const isGone = (): boolean => this.socket.destroyed
+    const goOn = (): void => {
       release?.()
-      if (!this.socket.destroyed) then()
-    })
+      if (!isGone()) then()
+    }
+    this.#debts.whenPaid(this.#sender.payer, goOn, isGone)
   }
 
   /** Each call is charged as that of a stranger. */

@@ -75,10 +75,11 @@ export class GrpcStream implements SessionConnection {
     debts.charge(payer, ms, false)
     this.#awaitsPayment = true
     this.#call.pause()
-    debts.whenPaid(payer, () => {
+    const goOn = (): void => {
       this.#awaitsPayment = false
       if (!this.#isPaused) this.#call.resume()
-    })
+    }
+    debts.whenPaid(payer, goOn, () => this.listener === null)
   }
 
   /** The call has ended, whoever ended it. */

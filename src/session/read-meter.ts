@@ -91,8 +91,9 @@ export class ReadMeter {
     const release = holdReading(this.#socket, isHttp2)
     this.overdraftMs = release === null ? this.overdraftMs + this.#unbilledMs : 0
     this.#unbilledMs = 0
-    if (release !== null)
-      timers.soon(isShared || isAhead ? release : () => debts.whenPaid(payer, release))
+    if (release === null) return
+    const isGone = (): boolean => this.#socket.destroyed
+    timers.soon(isShared || isAhead ? release : () => debts.whenPaid(payer, release, isGone))
   }
 
   #addToFirstReads(ms: number): void {

@@ -48,7 +48,8 @@ export class RequestQueue {
   #barriers = 0
   #isPumping = false
   #isPaused = false
-  #awaitsPayment = false
+  /** Whose debt it waits for. A login changes the payer. */
+  #awaited: string | null = null
   #onIdle: (() => void) | null = null
 
   constructor(owner: RequestOwner, connection: ClientConnection, deps: SessionDeps) {
@@ -189,11 +190,12 @@ export class RequestQueue {
   #awaitPayment(): void {
     const { debts } = this.#deps.topics
     const { payer } = this.#owner
-    if (this.#awaitsPayment || !debts.isInDebt(payer)) return
-    this.#awaitsPayment = true
-    debts.whenPaid(payer, () => {
-      this.#awaitsPayment = false
+    if (this.#awaited === payer || !debts.isInDebt(payer)) return
+    this.#awaited = payer
+    const goOn = (): void => {
+      if (this.#awaited === payer) this.#awaited = null
       this.pump()
-    })
+    }
+    debts.whenPaid(payer, goOn, () => this.#owner.hasEnded)
   }
 }

@@ -207,7 +207,7 @@ export class TranslatedClient implements ClientConnection {
     const payer = this.listener?.payer ?? ''
     // First, so that the user's other connections wait for it.
     if (this.#isOpen) this.#debts.charge(payer, ms)
-    await this.#debts.paid(payer)
+    await this.#debts.paid(payer, () => !this.#isOpen)
     if (!this.#isOpen) await new Promise(() => {})
   }
 
