@@ -1,15 +1,19 @@
 import type { NodeIndex } from '../ids/node-index.ts'
+import { Shares } from '../limits.ts'
 import type { MessageRouter } from '../peer/message-router.ts'
 import type { Peers } from '../peer/peers.ts'
 import { PeerRequests } from '../peer/requests.ts'
 import type { Respond } from '../peer/requests.ts'
 import type { Clock, Gauge, Link, Metrics, Timers } from '../ports.ts'
 import type { PollAnswer, PollRelay, PollRequest } from '../session/long-polling.ts'
+import { keptCopy } from '../tcp/read-chunks.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
 import { PollWindow } from './poll-window.ts'
 
 /** A poll is held for up to 25 s by the node that has the session. Above: its answer counts as lost, ms. */
 const answerMs = 40_000
+/** Requests without an answer. A poll stays one after its client has hung up, so one address may have only as many as are free. Above: `unreachable`. */
+export const maxPassedOn = 65_536
 const kinds = { request: peerKinds.pollRequest, response: peerKinds.pollResponse }
 /** A poll of no session, which nodes of every version answer at once: `gone`. Null, from 0.4.6 on: the message before it was dropped. */
 const probe: PollRequest = { sid: '', message: null }
@@ -42,6 +46,8 @@ export class PeerPollRelay implements PollRelay {
   readonly #taken = new Set<NodeIndex>()
   readonly #windows = new Map<NodeIndex, PollWindow>()
   readonly #waiting: Gauge
+  /** Requests without an answer, by the address of their client. */
+  readonly #passedOn = new Shares()
 
   constructor(deps: PollRelayDeps) {
     const { bootId, node, peers, router } = deps
@@ -54,11 +60,12 @@ export class PeerPollRelay implements PollRelay {
     this.#requests = new PeerRequests({
       post: (to, message) => peers.post(to, message),
       bootId,
-      serve: (from, body, reply) => void this.#serve(from, body as PollRequest, reply),
+      serve: (from, body, reply) => void this.#serve(from, ownRequest(body as PollRequest), reply),
       timers: node.timers,
       clock: node.clock,
       metrics: node.metrics,
       kinds,
+      maxOutstanding: maxPassedOn,
     })
     router.register(Object.values(kinds), (from, m) => void this.#requests.receive(from, m))
   }
@@ -75,8 +82,12 @@ export class PeerPollRelay implements PollRelay {
   }
 
   #send(to: NodeIndex, request: PollRequest, done: (it: PollAnswer | 'unreachable') => void): void {
-    if (!this.#deps.peers.isUp(to)) return done('unreachable')
+    const { address = '' } = request
+    const hasPlace = this.#passedOn.admits(address, maxPassedOn - this.#requests.outstanding)
+    if (!hasPlace || !this.#deps.peers.isUp(to)) return done('unreachable')
+    this.#passedOn.take(address)
     this.#requests.ask(to, request, answerMs, (answer, end) => {
+      this.#passedOn.leave(address)
       if (Buffer.isBuffer(answer)) this.#taken.add(to)
       if (end === 'answer') done(answer as PollAnswer)
       else if (end === 'not-sent') done('unreachable')
@@ -134,4 +145,11 @@ export class PeerPollRelay implements PollRelay {
       this.#requests.ask(node, probe, answerMs, (answer) => resolve(answer === 'gone'))
     })
   }
+}
+
+/** Its message may wait for long, and counts by its length. As it comes from a link, it keeps a whole frame in memory. */
+function ownRequest(request: PollRequest): PollRequest {
+  const { message, missed } = request
+  if (missed !== undefined) return { ...request, missed: keptCopy(missed) }
+  return message === null ? request : { ...request, message: keptCopy(message) }
 }

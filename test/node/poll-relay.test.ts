@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { PeerPollRelay } from '../../src/node/poll-relay.ts'
+import { maxPassedOn, PeerPollRelay } from '../../src/node/poll-relay.ts'
 import type { PollRelayDeps } from '../../src/node/poll-relay.ts'
 import { maxPollWaitMs, pollWindowBytes } from '../../src/node/poll-window.ts'
 import { MessageRouter } from '../../src/peer/message-router.ts'
@@ -145,6 +145,31 @@ test.each(['time', 'link'])(
     expect(served.at(-1)!.request.missed?.length).toBe(large.length)
     served.at(-1)!.answer(null)
     expect([await second, await underWay[1]]).toEqual([null, true])
+  },
+)
+
+test('P10: the polls of one address leave places for those of others', async () => {
+  const { served, near } = twoNodes()
+  const ask = (address: string) => near.ask(2, { ...poll, address })
+  const flood = Array.from({ length: maxPassedOn / 2 + 2 }, () => ask('a'))
+  void ask('b')
+  await turn()
+  expect([served.length, served.at(-1)!.request.address]).toEqual([flood.length, 'b'])
+  expect(await flood.at(-1)).toBe('unreachable')
+  near.down(2)
+  await flood[0]
+  void ask('a')
+  await turn()
+  expect(served.at(-1)!.request.address).toBe('a')
+})
+
+test.each(['message', 'missed'] as const)(
+  'P10: what may wait does not keep the frame in which it came: %s',
+  async (kind) => {
+    const { served, near } = twoNodes()
+    void near.ask(2, { ...poll, [kind]: large.subarray(0, 100) })
+    await turn()
+    expect(served[0]!.request[kind]!.buffer.byteLength).toBe(100)
   },
 )
 
