@@ -30,6 +30,7 @@ async function polling() {
     messageBounds: { maxBytes: 1_000, maxSkippedBytes: 2_000 },
     unfinished: new UnfinishedMessages(memory, { add() {} }),
     relay: { self: 1, ask },
+    charge() {},
     admits: () => null,
     begin: (poll: LongPoll) => sessions.push(poll) > 0,
   } as unknown as LongPollingDeps)
