@@ -51,7 +51,7 @@ const restFactor = 50
 
 export interface NodeFactsDeps {
   readonly identity: Identity
-  readonly config: Pick<NodeConfig, 'cluster'>
+  readonly config: Pick<NodeConfig, 'cluster' | 'joined'>
   readonly settings: Readonly<Record<string, string>>
   readonly version: string
   readonly clock: Clock
@@ -149,6 +149,8 @@ export class NodeFactsReader implements NodeFacts {
     // were emptied.
     else if (member.incarnation !== identity.incarnation) {
       reasons.push('the cluster has not taken the announcement of this node yet')
+    } else if (member.state === 'joining' && this.#of.config.joined?.role !== 'edge') {
+      reasons.push('it still joins: for that it must reach every other node, and be reached by it')
     }
     if (!this.#settled) this.#look()
     const now = this.#of.clock.monotonic()

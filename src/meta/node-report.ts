@@ -31,6 +31,8 @@ export interface NodeReport {
   readonly behind?: boolean
   /** Missing: it may hold partitions. */
   readonly role?: 'edge'
+  /** Only from a data node that still joins: the nodes with which it is linked both ways. Missing: an older version. */
+  readonly linked?: readonly NodeIndex[]
   /** Which secrets the node accepts from others, newest first (config/secret-versions.ts). */
   readonly secrets?: readonly string[]
   readonly leads: readonly LedGroup[]

@@ -121,10 +121,21 @@ function promotions(scene: Scene): MetaCommand[] {
     const version = scene.reports.get(index)?.tableVersion ?? 0
     const isMember = learners.includes(index) || voters.includes(index)
     const isAware = version >= scene.state.table.version
-    return state === 'joining' && isMember && isAware && isCaughtUp(scene, meta, index)
+    const follows = state === 'joining' && isMember && isAware && isCaughtUp(scene, meta, index)
+    return follows && isLinkedWithAll(scene, index)
   })
   if (ready === undefined) return []
   return [{ kind: 'set-state', index: ready.index, expect: 'joining', state: 'active' }]
+}
+
+/**
+ * False while a firewall, or an address such as 127.0.0.1, lets only some nodes reach the new one. It would take the votes of
+ * sound nodes, and could not give them. A member that is itself at fault can be stopped or drained.
+ */
+function isLinkedWithAll({ state, reports }: Scene, node: NodeIndex): boolean {
+  const linked = reports.get(node)?.linked
+  const living = dataMembers(state).filter((it) => it.state === 'active' && reports.has(it.index))
+  return linked === undefined || living.every(({ index }) => linked.includes(index))
 }
 
 function newTables(state: MetaState, preferred: Table): MetaCommand[] {

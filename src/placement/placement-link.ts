@@ -55,6 +55,8 @@ export class PlacementLink {
   readonly #deps: PlacementLinkDeps
   readonly #limits: PlacementLimits
   readonly #reports = new Map<NodeIndex, HeardReport>()
+  /** Nodes that have reported since their links last broke, however long ago: under load reports come late. */
+  readonly #reporters = new Set<NodeIndex>()
   readonly #meters: { readonly orders: Counter; readonly refused: Counter; readonly moving: Gauge }
   readonly #seals = new Seals()
   readonly #ticking: Cancel
@@ -114,6 +116,7 @@ export class PlacementLink {
   down(node: NodeIndex): void {
     const { meta, replicas } = this.#deps
     this.#forget(node)
+    this.#reporters.delete(node)
     succeed(this.#deps, node, replicas.groups(), meta.state()?.table ?? null)
   }
 
@@ -263,7 +266,17 @@ export class PlacementLink {
     const secrets = this.#deps.secrets.accepted.map(secretId)
     const behind = isBehind(replicas.groups())
     const stored = { holds, muted, files, lacks, hasBucket, full, behind }
-    return { node: self, bootId, tableVersion, ...stored, secrets, ...(role && { role }) }
+    const standing = role === undefined ? this.#linksOfJoiner() : { role }
+    return { node: self, bootId, tableVersion, ...stored, secrets, ...standing }
+  }
+
+  /** A report comes by the link that the other node has dialled. */
+  #linksOfJoiner(): Pick<NodeReport, 'linked'> {
+    const { self, meta, isUp } = this.#deps
+    const state = meta.state()
+    const member = state === null ? undefined : memberAt(state, self)
+    if (member !== undefined && member.state !== 'joining') return {}
+    return { linked: [...this.#reporters].filter((node) => node !== self && isUp(node)) }
   }
 
   #ledGroups(): LedGroup[] {
@@ -310,6 +323,7 @@ export class PlacementLink {
     // Nobody can see or remove a node that the cluster does not list, so nothing may depend on its word.
     const state = this.#deps.meta.state()
     if (state !== null && memberAt(state, from) === undefined) return
+    this.#reporters.add(from)
     const at = this.#deps.clock.monotonic()
     const known = this.#reports.get(from)
     if (known !== undefined && Buffer.compare(known.bytes, bytes) === 0) {

@@ -324,3 +324,11 @@ test.each([
   }
   expect(reader({}, sources as unknown as NodeFactsDeps).locate('sys').actual).toBe(actual)
 })
+
+test.each([
+  [undefined, false],
+  ['edge', true],
+])('a node with the role %s that has got no further than joining is ready: %s', (role, ready) => {
+  const config = { joined: { role } } as NodeFactsDeps['config']
+  expect(readiness({ state: 'joining' }, { config }).ready).toBe(ready)
+})

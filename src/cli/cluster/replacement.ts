@@ -112,7 +112,10 @@ export class Replacement {
   /** Otherwise says what it waits for. */
   #ifFit(node: MemberProgress): MemberProgress | undefined {
     if (isFit(node)) return node
-    this.#listener.progress(`${node.name} ${node.up ? `is ${node.state}` : 'does not answer'}`)
+    const hint = node.state === 'joining' ? '; if that lasts: flotilla doctor' : ''
+    this.#listener.progress(
+      `${node.name} ${node.up ? `is ${node.state}` : 'does not answer'}${hint}`,
+    )
     return undefined
   }
 
