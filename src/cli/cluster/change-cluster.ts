@@ -10,6 +10,7 @@ import { askAll, inRounds, NobodyAnswered, reasonOf, reasonsOf } from './find-cl
 import type { KnownNode } from './find-cluster.ts'
 import { askForNodes, fullTargets, stayingFirst, unledPartitions } from './members.ts'
 import { sentChanges } from './sent-changes.ts'
+import { fewReplicas } from './too-few-copies.ts'
 
 /** Shows people how a wait goes on. */
 export interface ProgressListener {
@@ -52,6 +53,8 @@ export class ClusterChange {
   readonly #patienceMs: number
   /** When a node last answered, monotonic ms. */
   #heardAt = -Infinity
+  /** By name: whether this command has last made a member active, or taken it out. Nodes that answer may not know yet. */
+  readonly #isActive = new Map<string, boolean>()
 
   /** `patienceMs`: a request that may succeed soon is repeated for so long. */
   constructor(
@@ -169,10 +172,30 @@ export class ClusterChange {
     }
   }
 
-  /** Asks the cluster to move everything away from the node, and waits until that is done. */
-  async drainAndWait(name: string): Promise<'drained' | 'gone'> {
-    await this.ask((admin) => admin.setState(name, 'draining'))
-    return this.drained(name)
+  async setState(name: string, state: 'active' | 'draining'): Promise<void> {
+    await this.ask((admin) => admin.setState(name, state))
+    this.#isActive.set(name, state === 'active')
+  }
+
+  /** Asks the cluster to move everything away from the node, and waits until that is done. `heir`: as for `drained`. */
+  async drainAndWait(name: string, heir?: MemberProgress): Promise<'drained' | 'gone'> {
+    await this.setState(name, 'draining')
+    return this.drained(name, heir)
+  }
+
+  /** Says so if too few nodes are left for all replicas. It counts the members, because the table follows them a moment later. */
+  async fewCopies(): Promise<string> {
+    const answers = await askAll(this.#nodes, (admin) => Promise.all([admin.ring(), admin.nodes()]))
+    const [newest] = answers
+      .flatMap((it) => ('value' in it ? [it.value] : []))
+      .toSorted(([a], [b]) => b.version - a.version)
+    if (newest === undefined) return ''
+    const [{ copies }, { nodes }] = newest
+    const holders = nodes.filter(
+      ({ name, role, state }) =>
+        role !== 'edge' && (this.#isActive.get(name) ?? state === 'active'),
+    )
+    return fewReplicas(holders.length, copies)
   }
 
   /** The members, from a node that has heard of the drain of `name`, or of what came after it. */
@@ -186,9 +209,9 @@ export class ClusterChange {
 
   /**
    * `gone`: somebody has removed the node meanwhile. Throws CommandFailed `refused` if somebody has
-   * made it active again.
+   * made it active again, or has removed the `heir` that was to take its place.
    */
-  async drained(name: string): Promise<'drained' | 'gone'> {
+  async drained(name: string, heir?: MemberProgress): Promise<'drained' | 'gone'> {
     const began = performance.now()
     let isSeen = false
     let most = 0
@@ -203,6 +226,12 @@ export class ClusterChange {
         throw new CommandFailed(
           'refused',
           `somebody has made ${name} ${node.state} meanwhile; it is not drained any more`,
+        )
+      }
+      if (heir !== undefined && report.nodes.every(({ index }) => index !== heir.index)) {
+        throw new CommandFailed(
+          'refused',
+          `somebody has removed ${heir.name} before it had taken over. ${name} is still a member, but drains. To keep it: flotilla nodes activate ${name}`,
         )
       }
       const left = Math.max(node.actual.replicas, node.preferred.replicas)
@@ -239,9 +268,10 @@ export class ClusterChange {
       // The answer may have been lost, so look at the state.
       const reports = await askAll(this.#nodes, (admin) => admin.nodes())
       const report = reports.find((it) => 'value' in it)?.value
-      if (report?.nodes.every((node) => node.index !== index)) return
-      throw error instanceof NobodyAnswered ? new RemovalUnconfirmed(name, error.reasons) : error
+      if (report === undefined || report.nodes.some((node) => node.index === index))
+        throw error instanceof NobodyAnswered ? new RemovalUnconfirmed(name, error.reasons) : error
     }
+    this.#isActive.set(name, false)
   }
 
   /**

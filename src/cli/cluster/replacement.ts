@@ -36,7 +36,7 @@ export class Replacement {
   }
 
   /**
-   * Waits for an active member that is not one of `before`, and that no other node has left for. Nothing says for whom
+   * Waits for an active member that was none `before`, and that no other node has left for. Nothing says for whom
    * a node has joined. But the cluster puts drains in an order: so drain, count again, and step back if another was first.
    * Throws CommandFailed `refused` if the join token with the id `token` ends before a node has come.
    */
@@ -62,8 +62,7 @@ export class Replacement {
 
   async #setState(state: 'active' | 'draining'): Promise<void> {
     const { name } = this.#old
-    const asked = this.#change.ask((admin) => admin.setState(name, state))
-    await this.#change.unlessRemoved(name, asked)
+    await this.#change.unlessRemoved(name, this.#change.setState(name, state))
   }
 
   /** Makes no other token: somebody may have ended this one to keep nodes out. A node that is behind lists it late. */
@@ -101,7 +100,11 @@ export class Replacement {
   #comers(before: readonly MemberProgress[], now: readonly MemberProgress[]) {
     const staying = (nodes: readonly MemberProgress[]): MemberProgress[] =>
       nodes.filter((it) => this.#canReplace(it) && it.state !== 'draining')
-    const fresh = without(staying(now), before)
+    // One that was still joining, as for a command that was interrupted, counts when it has got further. It may never.
+    const hasJoined = ({ index }: MemberProgress): boolean =>
+      now.some((it) => it.index === index && it.state === 'active')
+    const known = before.filter((it) => it.state !== 'joining' || !hasJoined(it))
+    const fresh = without(staying(now), known)
     // An edge says that it is one only after it has joined.
     const active = staying(before).filter((it) => it.state === 'active')
     const left = without(active, staying(now))

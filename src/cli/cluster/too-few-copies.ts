@@ -6,9 +6,12 @@ export const moreNodes = 'let more nodes join: flotilla token new'
 
 /** Says so if partitions have fewer replicas than they should, because there are too few nodes. */
 export function fewCopies({ partitions, copies }: RingReport): string {
-  if (copies === undefined) return ''
-  const fewest = Math.min(...partitions.map(({ replicas }) => replicas.length))
-  if (fewest >= copies) return ''
+  return fewReplicas(Math.min(...partitions.map(({ replicas }) => replicas.length)), copies)
+}
+
+/** The same, if a partition has only the `fewest`. `copies`: the replication factor, unless an older version does not tell it. */
+export function fewReplicas(fewest: number, copies: number | undefined): string {
+  if (copies === undefined || fewest >= copies) return ''
   return `there are partitions with ${fewest} of ${copies} replicas, so fewer nodes may be lost`
 }
 

@@ -1,9 +1,9 @@
 import type { CommandModule } from 'yargs'
 import type { MemberProgress, NodesReport } from '../../admin/facts.ts'
 import { ClusterChange, memberPatienceMs, RemovalUnconfirmed } from '../cluster/change-cluster.ts'
-import { fewCopies, lackedFiles, moreNodes } from '../cluster/too-few-copies.ts'
+import { lackedFiles, moreNodes } from '../cluster/too-few-copies.ts'
 import { removeEdgesOf } from '../cluster/edges-beside.ts'
-import { askAll, findCluster, NobodyAnswered, whereaboutsOptions } from '../cluster/find-cluster.ts'
+import { findCluster, NobodyAnswered, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { askForNodes, fullTargets, unledPartitions } from '../cluster/members.ts'
 import { Replacement } from '../cluster/replacement.ts'
@@ -13,6 +13,13 @@ import { newJoin, validOption } from './token.ts'
 
 type Asked = Whereabouts & { readonly json: boolean }
 type Named = Asked & { readonly name: string }
+
+interface Removal {
+  readonly isDead: boolean
+  readonly loseFiles?: boolean
+  /** The node that takes its place. */
+  readonly heir?: MemberProgress
+}
 
 const jsonOption = { type: 'boolean', default: false, describe: 'print JSON' } as const
 const nameOption = { type: 'string', demandOption: true, describe: 'name of the node' } as const
@@ -29,7 +36,7 @@ const drainCommand: CommandModule<object, Named & { wait: boolean }> = {
       .option('json', jsonOption) as never,
   handler: (argv) =>
     changing(argv, async (change, line) => {
-      await change.ask((admin) => admin.setState(argv.name, 'draining'))
+      await change.setState(argv.name, 'draining')
       const isGone = argv.wait && (await change.drained(argv.name)) === 'gone'
       line.end()
       if (isGone) throw new CommandFailed('refused', `somebody has removed ${argv.name} meanwhile`)
@@ -47,7 +54,7 @@ const activateCommand: CommandModule<object, Named> = {
       .option('json', jsonOption) as never,
   handler: (argv) =>
     changing(argv, async (change) => {
-      await change.ask((admin) => admin.setState(argv.name, 'active'))
+      await change.setState(argv.name, 'active')
       return `${argv.name} is active`
     }),
 }
@@ -76,7 +83,7 @@ const removeCommand: CommandModule<object, Named & { dead: boolean; 'lose-files'
       if (argv['lose-files'] && !argv.dead) {
         throw new CommandFailed('usage', '--lose-files goes only with --dead')
       }
-      return removed(change, line, argv.name, argv.dead, argv['lose-files'])
+      return removed(change, line, argv.name, { isDead: argv.dead, loseFiles: argv['lose-files'] })
     }),
 }
 
@@ -110,7 +117,7 @@ const replaceCommand: CommandModule<object, Named & { valid: string; with: strin
       // By now another member may have its name.
       const now = (await change.report()).nodes.find((it) => it.index === old.index)
       if (now === undefined) return `somebody else has removed ${argv.name}`
-      return removed(change, line, argv.name, !old.up && !now.up)
+      return removed(change, line, argv.name, { isDead: !old.up && !now.up, heir: fresh })
     }),
 }
 
@@ -194,8 +201,7 @@ async function changing(
   try {
     const done = await run(change, line, nodes)
     // Perhaps others have removed further nodes meanwhile.
-    const rings = await askAll(change.nodes, (admin) => admin.ring())
-    const [few = ''] = rings.flatMap((it) => ('value' in it ? [fewCopies(it.value)] : []))
+    const few = await change.fewCopies()
     if (few !== '') say(`${few}; ${moreNodes}`)
     if (argv.json) printJson({ node: argv.name, done })
     else say(done)
@@ -212,12 +218,11 @@ async function removed(
   change: ClusterChange,
   line: ProgressLine,
   name: string,
-  isDead: boolean,
-  loseFiles = false,
+  how: Removal,
 ): Promise<string> {
   const already = await removedAlready(change, name)
   if (already !== null) return already
-  const done = await change.unlessRemoved(name, takeOut(change, line, name, isDead, loseFiles))
+  const done = await change.unlessRemoved(name, takeOut(change, line, name, how))
   return done ?? `somebody else has removed ${name}`
 }
 
@@ -226,8 +231,7 @@ async function takeOut(
   change: ClusterChange,
   line: ProgressLine,
   name: string,
-  isDead: boolean,
-  loseFiles: boolean,
+  { isDead, loseFiles = false, heir }: Removal,
 ): Promise<string | null> {
   const member = await change.member(name)
   if (isDead && member.up) {
@@ -242,7 +246,7 @@ async function takeOut(
     if (!member.up) {
       say(`${name} does not answer; if it will not come back, --dead removes it at once`)
     }
-    if ((await change.drainAndWait(name)) === 'gone') return null
+    if ((await change.drainAndWait(name, heir)) === 'gone') return null
     line.end()
   }
   const { nodes } = await change.report()
