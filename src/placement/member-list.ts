@@ -1,5 +1,5 @@
 import type { NodeIndex } from '../ids/node-index.ts'
-import { dataMembers, liveMembers, memberAt } from '../meta/meta-state.ts'
+import { joinedDataMembers, liveMembers, memberAt } from '../meta/meta-state.ts'
 import type { ClusterMember, MetaState } from '../meta/meta-state.ts'
 import type { PeerAddress, PeerMembers } from '../peer/identity.ts'
 import type { FirstMember, NodeConfig } from '../config/config.ts'
@@ -58,7 +58,7 @@ export function isRemovedMember(state: MetaState | null, node: NodeIndex): boole
 
 /**
  * Whose clocks a node compares with its own. Those of edges do not count: several may share one
- * machine, and would outvote the others.
+ * machine, and would outvote the others. Nor do those of nodes that still join: they may never come.
  */
 export function clockMembers(
   state: () => MetaState | null,
@@ -71,13 +71,15 @@ export function clockMembers(
     members: () => {
       const known = state()
       if (known === null) return first.length + (lacksSelf ? 1 : 0)
-      return dataMembers(known).length + (joined?.role === 'edge' ? 1 : 0)
+      const counted = joinedDataMembers(known)
+      const isOutside = joined !== null && counted.every(({ index }) => index !== joined.index)
+      return counted.length + (isOutside ? 1 : 0)
     },
     counts: (node) => {
       const known = state()
       if (known === null) return true
       const member = memberAt(known, node)
-      return member !== undefined && member.role !== 'edge'
+      return member !== undefined && member.role !== 'edge' && member.state !== 'joining'
     },
   }
 }
