@@ -262,6 +262,13 @@ test('a new node is sent to members of now, and not to the one that it replaces'
   expect(await joins('n1')).toBe(`flotilla serve --join ${second} --token join-x`)
 })
 
+test('a new node is sent to the one that it replaces, if no other can let it in', async () => {
+  down.add('n2')
+  const { address } = nodes[0]!
+  const command = await joinCommand([{ name: 'n1', admin: new AdminClient(address) }], 'n1')
+  expect(command('join-x')).toBe(`flotilla serve --join ${address} --token join-x`)
+})
+
 test('an IPv6 address in the command for a new node is quoted for the shell', async () => {
   const second = nodes[1]!
   nodes[1] = { ...second, address: '[fd00::2]:7000' }

@@ -122,13 +122,15 @@ export async function revokeToken(nodes: readonly KnownNode[], id: string): Prom
 
 /**
  * The command to type on the new machine. With more than one address it can join even if a node is
- * down. `leaving`: a node that will soon be gone.
+ * down. `leaving`: a node that will soon be gone. It is named only if no other can be asked.
  */
 export async function joinCommand(
   known: readonly KnownNode[],
   leaving = '',
 ): Promise<(token: string) => string> {
-  const members = (await allMembers(known)).filter(({ name }) => name !== leaving)
+  const all = await allMembers(known)
+  const others = all.filter(({ name }) => name !== leaving)
+  const members = others.some((it) => it.vitals !== null && it.admins.length > 0) ? others : all
   const live = members.toSorted((a, b) => Number(a.vitals === null) - Number(b.vitals === null))
   const addresses = live.flatMap(({ admins }) => admins.slice(0, 1)).slice(0, maxJoinAddresses)
   // Shells take the brackets of an IPv6 address for a pattern of file names, and zsh then refuses the command.
