@@ -14,6 +14,8 @@ import { PollWindow } from './poll-window.ts'
 const answerMs = 40_000
 /** Requests without an answer. A poll stays one after its client has hung up, so one address may have only as many as are free. Above: `unreachable`. */
 export const maxPassedOn = 65_536
+/** Messages whose write was cut, on their way back without a wait, bytes; one address may have as much as is free. Above: they wait for room. */
+const maxReturningBytes = 4 * 1024 * 1024
 const kinds = { request: peerKinds.pollRequest, response: peerKinds.pollResponse }
 /** A poll of no session, which nodes of every version answer at once: `gone`. Null, from 0.4.6 on: the message before it was dropped. */
 const probe: PollRequest = { sid: '', message: null }
@@ -48,6 +50,8 @@ export class PeerPollRelay implements PollRelay {
   readonly #waiting: Gauge
   /** Requests without an answer, by the address of their client. */
   readonly #passedOn = new Shares()
+  readonly #returning = new Shares()
+  #returningBytes = 0
 
   constructor(deps: PollRelayDeps) {
     const { bootId, node, peers, router } = deps
@@ -72,12 +76,35 @@ export class PeerPollRelay implements PollRelay {
 
   /** If a message may have been lost on the way, the session counts as gone: its client would go on with a gap (P4). */
   ask(to: NodeIndex, request: PollRequest): Promise<PollAnswer | 'unreachable'> {
+    const { address, message, missed } = request
+    if (missed !== undefined && address !== undefined) {
+      const free = maxReturningBytes - this.#returningBytes
+      if (this.#returning.admits(address, free))
+        return this.#return(to, request, address, missed.length)
+    }
     return new Promise((resolve) => {
-      const { address, message, missed } = request
       const bytes = (message ?? missed)?.length
       const send = (): void => this.#send(to, request, resolve)
       if (bytes === undefined || address === undefined || !this.#deps.peers.isUp(to)) send()
       else this.#windowOf(to).offer(address, bytes, send, () => resolve('unreachable'))
+    })
+  }
+
+  /** Polls do not wait for room. So this must not either, or the next message of its session would overtake it (P4). */
+  #return(
+    to: NodeIndex,
+    request: PollRequest,
+    address: string,
+    bytes: number,
+  ): Promise<PollAnswer | 'unreachable'> {
+    this.#returning.take(address, bytes)
+    this.#returningBytes += bytes
+    return new Promise((resolve) => {
+      this.#send(to, request, (answer) => {
+        this.#returning.leave(address, bytes)
+        this.#returningBytes -= bytes
+        resolve(answer)
+      })
     })
   }
 

@@ -117,6 +117,29 @@ test('P10: messages wait for room on the link, and addresses take turns; polls p
   expect(order()).toBe('ac-aaba')
 })
 
+test('P4: a message whose write was cut is back before the next poll, although the link is full', async () => {
+  const { served, near } = twoNodes()
+  void near.ask(2, { ...poll, address: 'crowd', message: large })
+  for (let i = 0; i < 8; i++) void near.ask(2, { ...poll, address: 'crowd', missed: large })
+  void near.ask(2, { ...poll, address: 'a', missed: large })
+  void near.ask(2, { ...poll, address: 'a' })
+  await turn()
+  const own = served.filter(({ request }) => request.address === 'a')
+  expect(own.map(({ request }) => (request.missed ? 'back' : 'poll'))).toEqual(['back', 'poll'])
+})
+
+test('what has come back leaves the share of its address', async () => {
+  const { served, near } = twoNodes()
+  void near.ask(2, { ...poll, address: 'crowd', message: large })
+  for (let count = 2; count < 8; count++) {
+    const back = near.ask(2, { ...poll, address: 'a', missed: large })
+    await turn()
+    expect(served).toHaveLength(count)
+    served.at(-1)!.answer(null)
+    await back
+  }
+})
+
 test('a message that finds no room in time is not sent, and may be sent again', async () => {
   const { time, served, pings, near } = twoNodes()
   const send = () => near.ask(2, { ...poll, address: 'a', message: large })
