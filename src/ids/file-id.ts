@@ -53,8 +53,10 @@ export function parseFileUrl(url: string): FileId | null {
 export function parseFileName(name: string): FileId | null {
   const url = isFileId(name) ? name.slice(prefix.length) : name
   const named = filesInText(url, 1)[0] ?? parseFileUrl(url)
-  const [fetched] = filesInText(URL.parse(url, `http://node${filePath}`)?.pathname ?? '', 1)
-  return named === fetched ? named : null
+  const path = URL.parse(url, `http://node${filePath}`)?.pathname ?? ''
+  // A proxy may decode the path and merge its slashes, as nginx does below a path. No address of ours needs either.
+  if (/%|\/\//.test(path)) return null
+  return named === filesInText(path, 1)[0] ? named : null
 }
 
 /** `extension`: without a dot, may be empty. */

@@ -81,6 +81,10 @@ test.for([
   'https://chat.test/v0/file/./s/FETCHED.png?/v0/file/s/NAMED.png',
   'https://chat.test/picture.png#/v0/file/s/NAMED.png',
   'NAMED/../FETCHED',
+  // Behind nginx below a path, which decodes the address and merges slashes.
+  'https://chat.test/chat/v0/file/s/NAMED.png%2f..%2fFETCHED.png',
+  'https://chat.test/chat/v0/file/%73/FETCHED.png/v0/file/s/NAMED.png',
+  'https://chat.test/chat/v0//file/s/FETCHED.png/v0/file/s/NAMED.png',
 ])('%s names no file for an operator, because a browser fetches another', (url) => {
   expect(parseFileName(url.replace('NAMED', id).replace('FETCHED', 'A'.repeat(22)))).toBe(null)
 })
