@@ -4,11 +4,13 @@ import type { TopicFacts } from '../chat/admin-views.ts'
 import type { MeRow } from '../chat/ask.ts'
 import type { TopicPart } from '../chat/moderate.ts'
 import {
+  isChatOf,
   kindOf,
   looksLikeGroup,
   p2pUsers,
   parseTopicName,
   resolveTopic,
+  soleUser,
 } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -16,7 +18,7 @@ import type { ActingUser } from './acting.ts'
 import type { Api, ApiCall } from './operation.ts'
 import { Problem } from './problem.ts'
 
-/** The topic as `uid` means it. `p2p…`, as our answers name chats of two, is understood as well. */
+/** The topic as `uid` means it. `p2p…` and `slf…`, as our answers name chats of two and notes, are understood as well. */
 export async function topicFor(
   api: Api,
   uid: UserId,
@@ -24,10 +26,8 @@ export async function topicFor(
   find = (who: string): Promise<UserId> => api.accounts.find(who),
 ): Promise<TopicName> {
   const name = parseTopicName(said)
-  if (name !== null && kindOf(name) === 'p2p') {
-    if (p2pUsers(name).includes(uid)) return name
-    throw new Problem('topic-not-found')
-  }
+  if (name !== null && isChatOf(name, uid)) return name
+  if (name !== null && kindOf(name) === 'p2p') throw new Problem('topic-not-found')
   const isTopic = looksLikeGroup(said) || said === 'slf'
   const resolved = resolveTopic(isTopic ? said : await find(said), uid)
   if ('name' in resolved) return resolved.name
@@ -51,14 +51,14 @@ export async function namedTopic(
   const uid = query['as'] === undefined ? app.as : await api.accounts.find(String(query['as']))
   if (uid !== undefined) return [await topicFor(api, uid, said), uid]
   const name = parseTopicName(said.replace(/^chn/, 'grp'))
-  if (name !== null && ['grp', 'p2p'].includes(kindOf(name))) return [name, undefined]
+  if (name !== null && ['grp', 'p2p', 'slf'].includes(kindOf(name))) return [name, undefined]
   throw new Problem('malformed', 'say in whose view with "as", or name the chat as p2p…')
 }
 
 /** The topic of a call, and through whose eyes it is read. */
 export async function readerOf(api: Api, call: TopicCall): Promise<[TopicName, ActingUser]> {
   const [topic, said] = await namedTopic(api, call)
-  const uid = said ?? (await usualReader(api, topic))
+  const uid = said ?? soleUser(topic) ?? (await usualReader(api, topic))
   return [topic, await api.accounts.readingIn(topic, call.app, uid)]
 }
 
