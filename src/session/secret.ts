@@ -49,6 +49,7 @@ export function faultOfLogin(login: string, minLength: number): string | null {
   if (parseUserId(login) !== null) return 'a login does not look like the id of a user'
   // Programs name a chat by the other user's login, in the place where groups stand.
   if (looksLikeGroup(login)) return 'a login of 14 characters does not begin with grp or chn'
+  if (login === 'slf') return "slf is the name of everybody's own notes"
   const scripts = alikeScripts.filter((script) => script.test(login))
   // With a Cyrillic а somebody would look like anna, and with a wide ａ as well.
   const isPlain =

@@ -106,6 +106,11 @@ test.each(unique)(
   },
 )
 
+test('no new login can be taken for the notes of whoever writes to it', () => {
+  expect(faultOfLogin('slf', 2)).toMatch(/own notes/)
+  expect(faultOfLogin('slfish', 2)).toBeNull()
+})
+
 test('no new login can be taken for the id of a user', () => {
   expect(faultOfLogin('usrabcdefghijk', 2)).toMatch(/id of a user/)
   expect(faultOfLogin('usrlocal', 2)).toBeNull()
