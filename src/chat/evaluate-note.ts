@@ -110,7 +110,10 @@ function forward(
   skipSid: string,
   { what, seq, event, payload: carried }: NoteCommand,
 ): void {
-  const rest = { ...(event === undefined ? {} : { event }), ...(carried && { payload: carried }) }
+  const rest = {
+    ...(event === undefined ? {} : { event }),
+    ...(carried === undefined ? {} : { payload: carried }),
+  }
   const whom = { skipSid, skipOwn: false, toWatchers: false }
   d.events.push({ kind: 'info', from, what, seq, ...rest, ...whom })
 }

@@ -355,6 +355,11 @@ describe('notes', () => {
     expect(data.events).toMatchObject([{ what: 'data', payload: { a: 1 }, event: 'x' }])
   })
 
+  test.for([0, false, ''])('the payload %j is forwarded like any other', (payload) => {
+    const { events } = group().run(ben, team, note({ what: 'data', payload }))
+    expect(events).toMatchObject([{ what: 'data', payload }])
+  })
+
   test('marks of channel readers are stored, and nobody is told', () => {
     const w = group(true)
     expect(w.run(ben, team, note({ seq: 3 }), { asChan: true }).events).toEqual([])
