@@ -44,7 +44,7 @@ const { subscription } = await assistant.createGroup(
       if (from !== assistant.user) void reply(subscription.topic)
     },
     info: ({ what, payload }) => {
-      if (what === 'data' && payload.stop) isStopped = true
+      if (what === 'data' && payload?.stop) isStopped = true
     },
   },
 )
@@ -52,8 +52,9 @@ const { topic } = subscription
 
 const done = new Promise((resolve) => {
   void ann.subscribe(topic, {
-    info: ({ what, payload }) => {
-      if (what !== 'data') return
+    info: ({ what, from, payload }) => {
+      // Whoever may write here can send signals, with anything in them.
+      if (what !== 'data' || from !== assistant.user) return
       console.log(`(${payload.draft})`)
       if (payload.draft.endsWith('a time')) ann.signal(topic, { stop: true })
     },

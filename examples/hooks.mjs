@@ -16,12 +16,12 @@ let heardAll
 const end = new Promise((resolve) => (heardAll = resolve))
 
 const receiver = createServer(async (request, response) => {
-  const body = await text(request) // as a whole: a part may end in the middle of a letter
   let event
   try {
+    const body = await text(request) // as a whole: a part may end in the middle of a letter
     event = webhook.verify(body, request.headers)
   } catch {
-    return response.writeHead(401).end() // it is not from your cluster
+    return response.writeHead(401).end() // it is not from your cluster, or it broke off
   }
   if (event.type === 'message.publishing') {
     const isRude = textOf(event.data.content).includes('stupid')

@@ -109,7 +109,11 @@ async function answer(chat, message) {
     const reply =
       replies.get(place) ?? bot.createMessage(chat, `You said: ${textOf(message.content)}`)
     replies.set(place, reply)
-    await bot.publishMessage(reply)
+    await bot.publishMessage(reply).catch((error) => {
+      // This reply is refused for good, as one that is too long. That must not hold up those behind it.
+      if (![400, 403, 413, 422].includes(error.code)) throw error
+      console.error(`no answer in ${chat}: ${error.message}`)
+    })
     replies.delete(place)
   }
   heard.delete(place)

@@ -98,6 +98,47 @@ test('bot.mjs goes on behind a message that it may not answer', { timeout: 90_00
   })
 })
 
+/** Runs an example with `story` in front of the line that begins with `mark`. */
+function told(name: string, mark: string, story: string) {
+  const text = readFileSync(join(root, 'examples', name), 'utf8')
+  expect(text).toContain(mark)
+  const words = ['--input-type=module', '-e', text.replace(mark, `${story}\n${mark}`)]
+  return spawnSync(process.execPath, words, { cwd: root, encoding: 'utf8', timeout: 60_000 })
+}
+
+test('hooks.mjs outlives a request that breaks off', { timeout: 90_000 }, () => {
+  const story = `
+    const socket = (await import('node:net')).connect(receiver.address().port, '127.0.0.1')
+    socket.write('POST / HTTP/1.1\\r\\nHost: x\\r\\nContent-Length: 9\\r\\n\\r\\n{')
+    await new Promise((resolve) => receiver.once('request', resolve))
+    socket.destroy()`
+  const ended = told('hooks.mjs', 'for (const content', story)
+  expect(ended).toMatchObject({ stderr: '', stdout: says['hooks.mjs'], status: 0 })
+})
+
+test('growing-reply.mjs passes over the signals of a stranger', { timeout: 90_000 }, () => {
+  const story = `
+    const eve = await signUp('eve')
+    await eve.subscribe(topic)
+    for (const payload of [0, {}, { draft: 1 }, { draft: 'forged' }]) eve.signal(topic, payload)
+    await eve.get(topic, { what: 'desc' })
+    eve.close()`
+  const ended = told('growing-reply.mjs', 'await new Publisher(ann)', story)
+  const stdout = expect.stringMatching(says['growing-reply.mjs']!)
+  expect(ended).toMatchObject({ stderr: '', stdout, status: 0 })
+})
+
+test('stock-bot.mjs goes on behind a message whose answer is refused', { timeout: 90_000 }, () => {
+  // As text it has twice as many signs.
+  const story = `await publisher.publish(echo, ['"'.repeat(40_000)])`
+  const ended = told('stock-bot.mjs', "await publisher.publish(echo, 'Are", story)
+  expect(ended).toMatchObject({
+    stderr: expect.stringMatching(/^no answer in usr/),
+    stdout: expect.stringMatching(/Echo: You said: Are you there\?\n$/),
+    status: 0,
+  })
+})
+
 test(
   'stock-bot.mjs answers on both sides of the leap of a restore',
   { timeout: 90_000 },
