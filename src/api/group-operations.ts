@@ -213,7 +213,14 @@ const invite = operation<{ readonly rights?: string }>({
       },
     },
   },
-  answer: { topic: groupName, user: { type: 'string' }, rights: maybe({ type: 'string' }) },
+  answer: {
+    topic: groupName,
+    user: { type: 'string' },
+    rights: maybe({
+      type: 'string',
+      description: 'missing: nothing was changed, or an earlier attempt did it',
+    }),
+  },
   mints: 'session',
   async run(api, call) {
     const { topic, user } = await ownGroup(api, call)
