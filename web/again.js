@@ -5,7 +5,7 @@
   'use strict'
   const { flotilla, tinode: sdk } = /** @type {any} */ (window)
   const { Tinode } = sdk
-  const { getMeta, subscribe } = Tinode.prototype
+  const { getMeta, setMeta, subscribe } = Tinode.prototype
 
   /** It may succeed in a moment (docs/errors.md). The SDK also says 503 when the connection has broken. */
   const passing = [429, 503, 504]
@@ -80,6 +80,28 @@
     }
   }
 
+  /**
+   * Until a topic is attached, the server answers as to a stranger (protocol.md 5.6). This throws a refusal for the moment in the
+   * place of such an answer. Not so for a user who is banned: no attach will follow. @param {string} name
+   */
+  const needAttached = (name) => {
+    const topic = flotilla.app.tinode.cacheGetTopic(name)
+    const isAwaited = name === 'me' || (name === flotilla.openChat() && topic?.acs.isJoiner())
+    if (!isAwaited || topic?.isSubscribed()) return
+    const why = flotilla.explain({ text: 'service unavailable', params: { error: 'no-owner' } })
+    throw Object.assign(new Error(why), { code: 503 })
+  }
+
+  /** Of a stranger's description of a chat the server takes only the private part, and says 200 or 304. @param {string} name @param {any} change */
+  Tinode.prototype.setMeta = async function (name, change) {
+    const answer = await setMeta.call(this, name, change).catch((/** @type {any} */ error) => {
+      if (error.code === 403) needAttached(name)
+      throw error
+    })
+    if (name !== 'me' && Object.keys(change.desc ?? {}).some((it) => it !== 'private')) needAttached(name)
+    return answer
+  }
+
   /** Each part of a question has its own answer, and the SDK waits only for the first: that to `{sub}` is a 200. @param {any} tinode */
   const watch = (tinode) => {
     const { onCtrlMessage } = tinode
@@ -110,5 +132,5 @@
       throw error
     }
   }
-  Object.assign(flotilla, { logInAgain, listsAgain })
+  Object.assign(flotilla, { logInAgain, listsAgain, needAttached })
 })()

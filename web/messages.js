@@ -80,6 +80,7 @@
         if (isAsked(message, ctrl?.params) && !messages.has(place)) messages.set(place, message)
         else connection.onMessage(text) // the app has asked for it, or somebody has just written it
       }
+      if (ctrl?.code === 403) flotilla.needAttached(get.topic)
       return { ctrl, messages: [...messages.values()] }
     })
     last = answer.catch(() => {})
