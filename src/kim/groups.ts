@@ -7,6 +7,7 @@ import { weightOf } from '../edge/list-rows.ts'
 import { parseTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { askAgain, isPassing } from '../session/translated-client.ts'
 import type { TranslatedClient } from '../session/translated-client.ts'
 import { askEach } from './accounts.ts'
 import { bodies, decodeBody, encodeBody } from './bodies.ts'
@@ -181,21 +182,34 @@ export class Groups {
   welcome(topic: string, pushes: Promise<void>): Promise<void> {
     if (this.#history.isAttached(topic) || this.#toWelcome.has(topic)) return pushes
     this.#toWelcome.add(topic)
-    return pushes.then(() => (this.#toWelcome.delete(topic) ? this.#tell(topic) : undefined))
+    return pushes.then(() => this.#tellIfDue(topic))
   }
 
-  async #tell(topic: string): Promise<void> {
+  /** No command lists a user's groups, so this goes on until the owner answers. Pushes wait only for the first attempt (P11). */
+  async #tellIfDue(topic: string): Promise<void> {
+    if (!this.#toWelcome.delete(topic)) return
+    const isSettled = await this.#tell(topic)
+    if (isSettled || this.#toWelcome.has(topic)) return
+    this.#toWelcome.add(topic)
+    askAgain(this.#client, this.#deps.timers, () => void this.#tellIfDue(topic))
+  }
+
+  /** False: the owner does not answer now. */
+  async #tell(topic: string): Promise<boolean> {
     const name = await this.own(topic)
-    if (!name || (await this.#history.attach(topic)) >= 300) return
+    if (!name) return name === null
+    const entered = await this.#history.attach(topic)
+    if (entered >= 300) return !isPassing(entered)
     const ask = { ...asMembersSee, short: true }
     const facts = (await this.#deps.topics.ask(name, ask)) as TopicFacts | null | undefined
-    if (!facts) return
+    if (!facts) return facts === null
     this.#toWelcome.delete(topic) // this covers the news that have come meanwhile
     const names = await this.#deps.accounts.namesOf(facts.members, this.#client)
     const body = encodeBody(bodies.groupMade, { groupId: topic, members: [...names.values()] })
     this.#client.send(
       writePacket({ command: 'chat.group.create', flag: flags.push, dest: topic }, body),
     )
+    return true
   }
 }
 
