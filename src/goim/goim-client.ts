@@ -159,7 +159,8 @@ export class GoimClient implements Translator {
     const message = { topic: nameOfRoom(this.#room.name), noecho: true, ...publishOf(body) }
     const answered: Answered = ({ code }) => {
       if (code < 300) answer(empty)
-      else refuse(code === errors['attach-first'].ctrl ? errors.denied.ctrl : code)
+      else if (code !== errors['attach-first'].ctrl) refuse(code)
+      else refuse(errors[this.#room.isAway ? 'no-owner' : 'denied'].ctrl)
     }
     this.#client.request('pub', message, answered, attachmentsIn(message.content))
   }

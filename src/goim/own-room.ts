@@ -19,6 +19,7 @@ export class OwnRoom {
   /** Counts the attempts to enter. Only the answer to the latest one counts. */
   #attempts = 0
   #hearsNews = false
+  #isAway = false
 
   constructor(client: TranslatedClient) {
     this.#client = client
@@ -37,6 +38,11 @@ export class OwnRoom {
   /** Null: the session is out. Otherwise it is attached or has asked for that, and this tells whether it may. */
   get admission(): Promise<boolean> | null {
     return this.#isIn ? this.#isLetIn : null
+  }
+
+  /** True if the latest attempt to enter has failed only for the moment. */
+  get isAway(): boolean {
+    return this.#isAway
   }
 
   /** Leaves the room and enters the next, if that can be entered. A client is not told whether it could. */
@@ -89,7 +95,8 @@ export class OwnRoom {
         // Somebody without the right J may get 200, but no stream.
         const isLetIn = params?.['seq'] !== undefined
         if (attempt === this.#attempts && name === this.#name) {
-          if (!isPassing(code)) this.#cursor = liveCursor
+          this.#isAway = isPassing(code)
+          if (!this.#isAway) this.#cursor = liveCursor
           if (!isLetIn) this.#stayOut()
         }
         settle(isLetIn)

@@ -107,7 +107,8 @@ function routeCounts(app: FastifyInstance, tools: ApiTools): void {
     const limit = Number(textIn(request, 'limit'))
     if (!isInt32(limit) || limit < 1) throw new Problem('malformed', 'limit: 1 or more')
     const rooms = (await sessions.top(maxTargets)).map(async ({ topic, sessions: count }) => {
-      const facts = (await hub.ask(topic, asShown)) as TopicFacts | null | undefined
+      const facts = (await hub.askIfReadable(topic, asShown)) as TopicFacts | null | undefined
+      if (facts === undefined) throw new Problem('no-owner') // only its owner knows the name of a room
       return { room: roomOf(topic, facts?.public), count }
     })
     const found = (await Promise.all(rooms)).filter(({ room }) => room.startsWith(type))

@@ -51,7 +51,7 @@ afterAll(async () => {
 function largeAnswers(): string[] {
   const { hub } = live.world.node(1)
   const kinds: string[] = []
-  for (const method of ['ask', 'order'] as const) {
+  for (const method of ['ask', 'askIfReadable', 'order'] as const) {
     const real = hub[method].bind(hub) as typeof hub.ask
     const spy = vi.spyOn(hub, method as 'ask').mockImplementation(async (...question) => {
       const answer = await real(...question)
