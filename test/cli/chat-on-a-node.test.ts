@@ -35,3 +35,25 @@ test('a reader of a channel who is made a member goes on in its group, and misse
   await vi.waitFor(() => expect(text).toContain('[2] me: thanks'), 5_000)
   expect(text).not.toMatch(/over for you|is gone/)
 })
+
+test.for<[string, object, string]>([
+  ['', { isAll: true }, 'nothing found'],
+  ['', { isAll: false }, 'there may be others: open a topic, and search there'],
+  ['grpLunch', {}, 'nothing found'],
+  ['grpLunch', { before: 7 }, 'messages before 7 were not searched'],
+])('/find says if it has not seen everything: %s %j', async ([topic, rest, said]) => {
+  const outcome = { kind: 'ok' }
+  const search = async () => ({ outcome, messages: [], ...rest })
+  const client = {
+    subscribe: async () => ({ outcome, subscription: { topic } }),
+    get: async () => ({ outcome, metas: [] }),
+    search,
+    searchAll: search,
+  } as unknown as FlotillaClient
+  const lines: string[] = []
+  const say = (line: string) => void lines.push(line)
+  const chat = new TerminalChat({ ...realClientDeps, client, publisher: {} as Publisher, say })
+  await chat.enter(topic)
+  await chat.line('/find soup')
+  expect(lines.at(-1)).toContain(said)
+})

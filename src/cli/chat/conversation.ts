@@ -224,16 +224,21 @@ export class TerminalChat {
   async #find(words: string): Promise<void> {
     if (words === '') return this.#say('which words?')
     const topic = this.#topic
-    const { outcome, messages } =
+    const found =
       topic === null
         ? await this.#client.searchAll(words)
         : await this.#client.search(topic, words, { limit: 20 })
+    const { outcome, messages } = found
     if (outcome.kind !== 'ok') return this.#failed('nothing can be searched', outcome)
     if (messages.length === 0) this.#say('nothing found')
     for (const message of messages.toReversed()) {
       const where = topic === null ? `${this.#names.of(message.topic)} ` : ''
       this.#say(where + this.#messageLine(message))
     }
+    if ('isAll' in found) {
+      if (!found.isAll) this.#say('* there may be others: open a topic, and search there')
+    } else if (found.before !== undefined)
+      this.#say(`* messages before ${found.before} were not searched`)
   }
 
   async #leave(): Promise<void> {
