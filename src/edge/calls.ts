@@ -5,9 +5,11 @@ import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { limits, Shares } from '../limits.ts'
-import type { Cancel, Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
+import type { Cancel, Clock, Counter, Gauge, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
-import type { Post, RefusedMessage, TopicMessage } from '../wire/topic-messages.ts'
+import type { RefusedMessage, TopicMessage } from '../wire/topic-messages.ts'
+import { CallLinks } from './call-links.ts'
+import type { CallLinksDeps } from './call-links.ts'
 import { IdTable } from './id-table.ts'
 import { LeftBehind } from './left-behind.ts'
 
@@ -33,6 +35,12 @@ export interface OwnerCaller {
   /** `isLast`: it answers the latest attempt. `deadline`: monotonic ms. */
   answered(m: TopicMessage, isLast: boolean, isDoubtful: boolean, deadline: number): AnswerVerdict
   failed(why: ErrorCode): void
+}
+
+export interface CallsDeps extends CallLinksDeps {
+  readonly partitions: number
+  /** The numbers of attempts are above it. */
+  readonly floor?: number
 }
 
 interface Call {
@@ -91,7 +99,7 @@ export class Calls {
   readonly #byId: IdTable<Call>
   readonly #shares = new Shares(keptPayers)
   readonly #behind = new LeftBehind<Call>()
-  readonly #post: Post
+  readonly #links: CallLinks
   readonly #clock: Clock
   readonly #timers: Timers
   /** The next look at all calls, monotonic ms. One that only waits for its answer wakes nobody before its deadline. */
@@ -103,15 +111,7 @@ export class Calls {
   readonly #refusedFull: Counter
   #size = 0
 
-  constructor(deps: {
-    partitions: number
-    post: Post
-    clock: Clock
-    timers: Timers
-    metrics: Metrics
-    /** The numbers of attempts are above it. */
-    floor?: number
-  }) {
+  constructor(deps: CallsDeps) {
     this.#byId = new IdTable(deps.floor)
     this.#lanes = Array.from({ length: deps.partitions + 1 }, () => ({
       owner: 0,
@@ -120,7 +120,7 @@ export class Calls {
       calls: [],
       open: 0,
     }))
-    this.#post = deps.post
+    this.#links = new CallLinks(deps, (owner, refusal) => this.refused(owner, refusal))
     this.#clock = deps.clock
     this.#resent = deps.metrics.counter('calls_resent_total', 'Calls sent again to another owner')
     this.#open = deps.metrics.gauge('calls_open', 'Calls to owners without an answer yet')
@@ -296,7 +296,8 @@ export class Calls {
     }
     if (call.sentTo !== 0) call.isDoubtful = true
     if (call.everSent) this.#renumber(call)
-    call.isRefused = !this.#post(owner, call.caller.make(call.id, call.isDoubtful, call.lane.term))
+    const message = call.caller.make(call.id, call.isDoubtful, call.lane.term)
+    call.isRefused = !this.#links.send(owner, call.payer, call.id, message)
     if (call.isRefused) return this.#holdBack(call)
     if (call.everSent) this.#resent.add()
     sometimes(call.everSent, 'topic: a call was sent again to another owner')

@@ -18,7 +18,7 @@ import type { Attachment } from './attachment.ts'
 import { KeptPages } from './kept-pages.ts'
 import { LargeEvents } from './large-events.ts'
 import { Calls } from './calls.ts'
-import type { OwnerCaller } from './calls.ts'
+import type { CallsDeps, OwnerCaller } from './calls.ts'
 import type { AskEntity } from './cards.ts'
 import type { EdgeMessage, LoginTuple, Post } from '../wire/topic-messages.ts'
 import { expand, topicKinds } from '../wire/topic-messages.ts'
@@ -66,7 +66,7 @@ export class Hub implements Topics {
   readonly inspection: Inspection
 
   constructor(
-    deps: Omit<PressureDeps, 'tell'> & {
+    deps: Omit<PressureDeps & CallsDeps, 'tell' | 'floor'> & {
       self: NodeIndex
       bootId: number
       partitions: number
