@@ -236,7 +236,7 @@ export class ProxyTopic {
     if (hasMessages && !this.#isRead()) this.#deps.numbersOnly(this, true)
   }
 
-  /** The owner has left out messages, because nobody here might read them. */
+  /** The owner has left out messages, because nobody here might read them, or the link was full. */
   passed(term: Term, seq: number): void {
     if (this.#follow(term)) this.receive({ kind: 'passed', seq })
   }

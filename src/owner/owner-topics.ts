@@ -1,17 +1,19 @@
-import type { PresEvent, TopicEvent } from '../chat/event.ts'
+import type { TopicEvent } from '../chat/event.ts'
 import type { Outcome } from '../chat/outcome.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { Clock, Timers } from '../ports.ts'
+import type { Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import type { Events, Interest, PageMessage, Post, Reporting } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import { Grace, reportMs } from './grace.ts'
 import { OwnerTopic } from './owner-topic.ts'
 import type { OwnerTopicDeps } from './owner-topic.ts'
+import { lastIfOnlyMessages, StreamLinks } from './stream-links.ts'
+import type { SentEvent, StreamLinksDeps } from './stream-links.ts'
 
 /** Hears an event of a topic or user once, after its commit. It must not throw. */
 export type Overhear = (name: TopicName, event: TopicEvent) => void
@@ -40,6 +42,7 @@ interface Owned {
 export class OwnerTopics {
   readonly #count: number
   readonly #post: Post
+  readonly #links: StreamLinks
   readonly #timers: Timers
   readonly #topicDeps: OwnerTopicDeps
   readonly #overhearers: readonly Overhear[]
@@ -50,21 +53,22 @@ export class OwnerTopics {
   #breaks = 0
   readonly #lastBreaks = new Map<NodeIndex, number>()
 
-  constructor(deps: {
-    partitions: number
-    post: Post
-    clock: Clock
-    timers: Timers
-    graceMs: number
-    isHeapFull?: () => boolean
-    overhearers: readonly Overhear[]
-    /** The last session of a user has left their `me`. */
-    seen: (uid: UserId, userAgent: string | null) => void
-    /** A call between the two users of a topic must end. */
-    endCall: OwnerTopicDeps['endCall']
-  }) {
+  constructor(
+    deps: StreamLinksDeps & {
+      partitions: number
+      timers: Timers
+      graceMs: number
+      isHeapFull?: () => boolean
+      overhearers: readonly Overhear[]
+      /** The last session of a user has left their `me`. */
+      seen: (uid: UserId, userAgent: string | null) => void
+      /** A call between the two users of a topic must end. */
+      endCall: OwnerTopicDeps['endCall']
+    },
+  ) {
     this.#count = deps.partitions
     this.#post = deps.post
+    this.#links = new StreamLinks(deps)
     this.#timers = deps.timers
     this.#overhearers = deps.overhearers
     this.#topicDeps = {
@@ -216,7 +220,7 @@ export class OwnerTopics {
     this.#gathered = new Set()
   }
 
-  #send({ name, presence }: OwnerTopic, term: Term, events: readonly Streamed[]): void {
+  #send({ name, presence }: OwnerTopic, term: Term, events: readonly SentEvent[]): void {
     const readers: NodeIndex[] = []
     let last: number | null | undefined
     for (const node of presence.nodes) {
@@ -227,7 +231,7 @@ export class OwnerTopics {
     if (readers.length === 0) return
     for (const some of portions(events)) {
       const message: Events = [topicKinds.events, name, term, some]
-      for (const node of readers) this.#post(node, message)
+      for (const node of readers) this.#links.send(node, message)
     }
   }
 
@@ -239,27 +243,14 @@ export class OwnerTopics {
   }
 }
 
-type Streamed = TopicEvent | PageMessage
-
-/** The number of the last message, if the events are about nothing but messages. */
-function lastIfOnlyMessages(events: readonly Streamed[]): number | null {
-  let last: number | null = null
-  for (const event of events) {
-    if (Array.isArray(event)) last = (event as PageMessage)[0]
-    else if ((event as TopicEvent).kind !== 'pres' || (event as PresEvent).what !== 'msg')
-      return null
-  }
-  return last
-}
-
 /** Characters of messages that travel together. The last message may exceed this. */
 const portionChars = 512 * 1024
 /** What any other event counts: all visitors of a group may be evicted at once. */
 const eventChars = 64
 
 /** Splits the events of one run of releases, so that none of the parts holds up a link for long. */
-function portions(events: readonly Streamed[]): (readonly Streamed[])[] {
-  const parts: (readonly Streamed[])[] = []
+function portions(events: readonly SentEvent[]): (readonly SentEvent[])[] {
+  const parts: (readonly SentEvent[])[] = []
   let from = 0
   let chars = 0
   for (let at = 0; at < events.length; at++) {

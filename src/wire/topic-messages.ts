@@ -263,7 +263,7 @@ export type Dropped = readonly [30, TopicName, SessionId, UserId, ua?: string, b
  * True holds until somebody else comes there, or rights change. Owners of version 0.1.0 ignore it.
  */
 export type NumbersOnly = readonly [42, topic: TopicName, isEnough: boolean]
-/** owner → edge: there are messages up to `seq`. It takes the place of events if the edge has asked for that. */
+/** owner → edge: there are messages up to `seq`. It takes the place of events if the edge has asked for that, or the link is full. */
 export type Passed = readonly [43, topic: TopicName, term: Term, seq: number]
 /** edge → owner: send the messages of [low, high) in rising order. The owner answers with a page. */
 export type CatchUp = readonly [

@@ -4,6 +4,7 @@ import { partitionOf } from '../../src/ids/routing-key.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { parseUserId } from '../../src/ids/user-id.ts'
 import { maxHearingAtOnce, OwnerTopics } from '../../src/owner/owner-topics.ts'
+import { noMetrics } from '../../src/ports.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { Events, TopicMessage } from '../../src/wire/topic-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
@@ -17,6 +18,8 @@ function owner() {
   const topics = new OwnerTopics({
     partitions: 4,
     post: (to, m) => sent.push([to, m]) > 0,
+    waitingBytes: () => 0,
+    metrics: noMetrics,
     clock: time,
     timers: time,
     graceMs: 0,

@@ -1,0 +1,79 @@
+import { expect, test } from 'vitest'
+import type { Command } from '../../src/chat/command.ts'
+import { largeUpToBytes, sharedFromBytes, smallUpToBytes } from '../../src/wire/link-fill.ts'
+import { group, Scene } from '../conformance/topic.ts'
+import type { Client } from './world.ts'
+
+// Large calls and streams must not fill the links between an edge and an owner (P10).
+
+const large = 'x'.repeat(100_000)
+const [toOwner, toEdge] = ['2 1', '1 2']
+const crowded = sharedFromBytes + 1
+const note: Command = { kind: 'note', what: 'data', seq: 0, payload: large }
+let changes = 0
+const change = (): Command => ({ kind: 'set', desc: { private: { note: large, n: ++changes } } })
+const refused = { code: 503, params: { error: 'queue-full' } }
+
+/** Node 1 owns a group. Its two members are on node 2. */
+async function scene() {
+  const { world, clients } = await Scene.make({ nodes: 2, owner: 1, place: () => 2 }, 2)
+  return { world, greedy: clients[0]!, other: clients[1]! }
+}
+
+test.each<[string, (client: Client) => void]>([
+  ['messages', (client) => client.publish(group, large)],
+  ['notes', (client) => client.send(group, note)],
+  ['changes', (client) => client.send(group, change())],
+])('who sends many large %s gets a share of a crowded link, and others go on', async (_, send) => {
+  const { world, greedy, other } = await scene()
+  world.waiting.set(toOwner, crowded)
+  for (let i = 0; i < 40; i++) send(greedy)
+  await world.settle()
+  expect(world.waiting.get(toOwner)! - crowded).toBeLessThan(12 * large.length)
+  expect(await other.ask(group, change())).toMatchObject({ code: 200 })
+  expect(await greedy.ask(group, change())).toMatchObject(refused)
+  await world.settle(1_000)
+  expect(await greedy.ask(group, change())).toMatchObject({ code: 200 })
+})
+
+test('a full link takes only small calls, then none, and refused messages leave no hole', async () => {
+  const { world, greedy, other } = await scene()
+  world.waiting.set(toOwner, largeUpToBytes + 1)
+  for (const content of ['one', large, 'two']) greedy.publish(group, content)
+  await world.settle(200)
+  world.waiting.set(toOwner, smallUpToBytes + 1)
+  greedy.publish(group, 'refused')
+  await world.settle()
+  world.waiting.delete(toOwner)
+  greedy.publish(group, 'three')
+  await world.settle(200)
+  expect(other.data(group).map(([, content]) => content)).toEqual(['one', 'two', 'three'])
+})
+
+test('a topic gets a share of a crowded link for its notes', async () => {
+  const { world, greedy } = await scene()
+  world.waiting.set(toEdge, crowded)
+  for (let i = 0; i < 40; i++) {
+    greedy.send(group, note)
+    await world.settle(10)
+  }
+  await world.settle(100)
+  const added = world.waiting.get(toEdge)! - crowded
+  expect(added).toBeGreaterThan(large.length)
+  expect(added).toBeLessThan(20 * large.length)
+})
+
+test('messages that a full link has not taken are fetched, once and in order', async () => {
+  const { world, greedy, other } = await scene()
+  world.waiting.set(toEdge, largeUpToBytes + 1)
+  const contents = Array.from({ length: 6 }, (_, i) => `${i} ${large}`)
+  for (const content of contents) {
+    greedy.publish(group, content)
+    greedy.send(group, { kind: 'note', what: 'kp', seq: 0 })
+  }
+  await world.settle(500)
+  expect(world.waiting.get(toEdge)! - largeUpToBytes).toBeLessThan(large.length)
+  world.waiting.delete(toEdge)
+  await world.settle(2_000)
+  expect(other.data(group).map(([, content]) => content)).toEqual(contents)
+})
