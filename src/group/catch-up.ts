@@ -5,11 +5,14 @@ import type { RaftId } from '../raft/entry.ts'
 import type { Store } from '../store/store.ts'
 import type { Group } from './group.ts'
 import type { GroupOptions } from './group-options.ts'
+import type { PeerPort } from './peer-port.ts'
 
 /** Committed entries of all groups that are on their way to one node, bytes. Above: they wait for its answers. */
 const maxBytes = 2 * 1024 * 1024
 /** Each group may send so much, however many there are, bytes. */
 const minBytes = 16 * 1024
+/** Appends fill a link up to here, bytes. Above: each group has only `minBytes` or one entry on its way. */
+const maxLinkBytes = 24 * 1024 * 1024
 /** A group that has not asked for one such time, or two, has left its share to the others, ms. */
 const periodMs = 250
 /** A node that lacks more committed entries in all its groups together is behind. A busy store lags by half as many. */
@@ -48,6 +51,11 @@ export class CatchUpWindow {
     const count = Math.max(askers.groups.add(group).size, askers.before)
     return Math.max(minBytes, maxBytes / count)
   }
+}
+
+/** Bytes of one group that may be on their way to `node` now. The whole windows of four groups would overflow the link (P10). */
+export function linkWindow(peers: PeerPort, node: RaftId): number {
+  return Math.max(minBytes, maxLinkBytes - (peers.waitingBytes?.(node) ?? 0))
 }
 
 /** True while this node has so much to get or to apply, or so slow a disk, that the clients of a group would wait if it became the leader. */

@@ -8,7 +8,7 @@ import type { NodeHeartbeat } from '../wire/node-heartbeat.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
 import { Beats } from './beats.ts'
-import { applyWindow, CatchUpWindow } from './catch-up.ts'
+import { applyWindow, CatchUpWindow, linkWindow } from './catch-up.ts'
 import { Compaction } from './compaction.ts'
 import { Group } from './group.ts'
 import type { GroupDeps } from './group-deps.ts'
@@ -139,9 +139,8 @@ export class GroupHost {
   ): Group {
     assert(!this.#groups.has(id) && !this.#sink.isInstalling(id), 'GROUP-7', { id })
     if (this.#removals.has(id)) throw new GroupLeaving(id)
-    const { log } = this.#deps
-    prepareLog(log, id, bootstrap)
-    checkFits(log, id, machine)
+    prepareLog(this.#deps.log, id, bootstrap)
+    checkFits(this.#deps.log, id, machine)
     const group = new Group(id, machine, this.#groupDeps, {
       ...this.#options,
       preVote: true,
@@ -150,6 +149,7 @@ export class GroupHost {
       promptCommit,
       random: this.#deps.random,
       catchUpBytes: (follower) => this.#catchUp.share(id, follower),
+      linkBytes: (follower) => linkWindow(this.#deps.peers, follower),
       applyWindowBytes: () => applyWindow(this.#deps.store, this.#options),
       trace: (event) => noteEvent(id, event, this.#meters, this.#deps.logger),
     })

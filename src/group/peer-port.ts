@@ -18,4 +18,6 @@ export interface PeerPort {
   postNodeHeartbeat(to: RaftId, heartbeat: NodeHeartbeat): void
   /** Grows while bytes of a node that is up arrive, also within a message (congestion.ts). Missing: it never does. */
   bytesFrom?(node: RaftId): number
+  /** Bytes that were posted to the node and have not left yet. Missing: none ever wait. */
+  waitingBytes?(node: RaftId): number
 }

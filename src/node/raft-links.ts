@@ -36,6 +36,10 @@ export class RaftLinks implements PeerPort {
     return this.#peers().bytesFrom(node)
   }
 
+  waitingBytes(node: RaftId): number {
+    return this.#peers().linkTo(node)?.waitingBytes ?? 0
+  }
+
   /** Reads the Raft messages in a message of one of `kinds`. */
   static read(m: PeerMessage): readonly GroupMessage[] {
     if (m[0] !== peerKinds.raft) return decodeHeartbeats(m) ?? []

@@ -23,6 +23,8 @@ export interface RaftConfig {
    * append, so that a host can divide one bound among many groups. Above 0. Missing: `maxInflightBytes`.
    */
   readonly catchUpBytes?: (follower: RaftId) => number
+  /** The same for every follower, as far as its link has room now. Above 0. Missing: `maxInflightBytes`. */
+  readonly linkBytes?: (follower: RaftId) => number
   /** Bytes of entries in one append. A single entry may be larger. */
   readonly maxSizePerMsg: number
   /** Bytes of committed entries in one Ready. A single entry may be larger. */

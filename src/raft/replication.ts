@@ -56,9 +56,9 @@ function catchesUp({ config, log }: Core, peer: Progress): boolean {
 
 /** Bytes of entries that the next append may have. */
 function roomFor(core: Core, peer: Progress): number {
-  const { catchUpBytes, maxSizePerMsg } = core.config
-  const window = catchesUp(core, peer) ? catchUpBytes?.(peer.id) : undefined
-  if (window === undefined) return maxSizePerMsg
+  const { catchUpBytes, linkBytes, maxSizePerMsg } = core.config
+  const share = catchesUp(core, peer) ? catchUpBytes?.(peer.id) : undefined
+  const window = Math.min(share ?? Infinity, linkBytes?.(peer.id) ?? Infinity)
   // In halves, so that the follower stores one while the other is on its way.
   return peer.inflights.bytes < window ? Math.min(window / 2, maxSizePerMsg) : 0
 }

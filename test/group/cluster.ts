@@ -276,6 +276,7 @@ export class Cluster {
       postHeartbeats: (to, beats) => this.#post(from, to, encodeHeartbeats(beats), 'beats'),
       postNodeHeartbeat: (to, beat) => this.#post(from, to, encodeNodeHeartbeat(beat), 'node'),
       bytesFrom: (other) => this.lines.brought(`${other}>${from}`),
+      waitingBytes: (other) => this.lines.waiting(`${from}>${other}`),
     }
   }
 

@@ -25,6 +25,12 @@ export class Lines {
     return this.#brought.get(link) ?? 0
   }
 
+  /** Bytes that have not left yet. */
+  waiting(link: string): number {
+    const ms = (this.#ends.get(link)?.left ?? 0) - this.#time.monotonic()
+    return ms > 0 ? ms * this.bytesPerMs : 0
+  }
+
   send(link: string, frame: PeerMessage, delayMs: number, arrive: () => void): void {
     const now = this.#time.monotonic()
     const before = this.#ends.get(link) ?? { left: 0, arrives: 0 }

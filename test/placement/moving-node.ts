@@ -79,7 +79,7 @@ export class MovingNode extends ChaosNode {
       space: this.space,
       random: this.#dice,
       metrics: { ...noMetrics, counter: (name) => ({ add: () => world.onCount(this, name) }) },
-      peers: new RaftLinks(() => ({ post: deps.post, bytesFrom: () => 0 }) as never),
+      peers: new RaftLinks(() => ({ post: deps.post, bytesFrom: () => 0, linkTo() {} }) as never),
       bulk: { openBulk: (to, header) => world.streams.open(this, to, header) },
       options: { compactEvery: world.compactEvery },
     }))
