@@ -3,6 +3,7 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { PeerRequests } from '../peer/requests.ts'
 import type { RequestsOptions } from '../peer/requests.ts'
+import { largeUpToBytes } from '../wire/link-fill.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
 import type { LiveSessions, PushContent, PushTarget } from '../session/live-sessions.ts'
@@ -26,16 +27,20 @@ export class SessionsOfAll implements ClusterSessions {
   static readonly kinds = [peerKinds.sessionQuestion, peerKinds.sessionAnswer]
   readonly #own: LiveSessions
   readonly #others: () => readonly NodeIndex[]
+  readonly #waitingBytes: (node: NodeIndex) => number
   readonly #requests: PeerRequests
 
   constructor(
     deps: Omit<RequestsOptions, 'serve' | 'kinds'> & {
       own: LiveSessions
       others(): readonly NodeIndex[]
+      /** Bytes that were posted to the node and have not left yet. */
+      waitingBytes(node: NodeIndex): number
     },
   ) {
     this.#own = deps.own
     this.#others = () => deps.others()
+    this.#waitingBytes = (node) => deps.waitingBytes(node)
     this.#requests = new PeerRequests({
       ...deps,
       kinds: { request: peerKinds.sessionQuestion, response: peerKinds.sessionAnswer },
@@ -111,6 +116,9 @@ export class SessionsOfAll implements ClusterSessions {
   /** `node` null: this one. */
   #ask(node: NodeIndex | null, question: SessionQuestion): Promise<unknown> {
     if (node === null) return Promise.resolve(this.#answer(question))
+    // The pushes of all connections to the API may be more than a link takes (P10).
+    const isPush = question[0] === 'push' || question[0] === 'push-all'
+    if (isPush && this.#waitingBytes(node) > largeUpToBytes) return Promise.resolve(null)
     return new Promise((resolve) => {
       this.#requests.ask(node, question, answerMs, (answer, end) =>
         resolve(end === 'answer' ? answer : null),
