@@ -1,6 +1,6 @@
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Clock, Counter, Metrics, Timers } from '../ports.ts'
-import { LinkShares, sharedFromBytes, linkWeight } from '../wire/link-fill.ts'
+import { LinkShares, sharedFromBytes, smallWeight, linkWeight } from '../wire/link-fill.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { Post, RefusedMessage, TopicMessage } from '../wire/topic-messages.ts'
 
@@ -39,10 +39,24 @@ export class CallLinks {
     const waiting = deps.waitingBytes?.(owner) ?? 0
     if (waiting <= sharedFromBytes) return deps.post(owner, message)
     const key = `${owner} ${payer === '' ? message[0] : payer}`
-    if (this.#shares.admits(key, linkWeight(message), waiting, deps.clock.monotonic()))
+    const [weight, now] = [linkWeight(message), deps.clock.monotonic()]
+    if (this.#shares.admits(key, weight, waiting, now)) return deps.post(owner, message)
+    const isSpared = weight <= smallWeight && isUrgent(message)
+    if (isSpared && this.#shares.takes(`${owner} urgent ${message[0]}`, weight, now))
       return deps.post(owner, message)
     this.#refused.add()
     deps.timers.soon(() => this.#refuse(owner, [topicKinds.refused, call, 'queue-full', 0, 0]))
     return true
   }
+}
+
+/**
+ * These have a share even of a full link. Without checks of logins, users could not reach the other owners either. And no app
+ * learns that its hang-up was refused, so the call would go on.
+ */
+function isUrgent(message: TopicMessage): boolean {
+  if (message[0] === topicKinds.entityRequest) return message[3].kind === 'serial'
+  if (message[0] !== topicKinds.request) return false
+  const command = message[4]
+  return command.kind === 'note' && command.event === 'hang-up'
 }

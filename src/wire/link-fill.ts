@@ -7,7 +7,7 @@
 export const sharedFromBytes = 16 * 1024 * 1024
 /** While more waits, no large call, stream or push is added, bytes. Answers to reads end sooner, so they keep out none of these. */
 export const largeUpToBytes = 40 * 1024 * 1024
-/** While more waits, not even a small call is added, bytes. The rest is for Raft, and for answers. */
+/** While more waits, hardly a small call is added, bytes. The rest is for Raft, and for answers. */
 export const smallUpToBytes = 48 * 1024 * 1024
 /** A message of up to this weight is small, and takes no share. */
 export const smallWeight = 1_024
@@ -25,12 +25,17 @@ export class LinkShares {
   /** For a link in which more than `sharedFromBytes` wait. `key` names link and sender. What is admitted counts as sent. */
   admits(key: string, weight: number, waitingBytes: number, now: number): boolean {
     if (weight <= smallWeight) return waitingBytes <= smallUpToBytes
+    return waitingBytes <= largeUpToBytes && this.takes(key, weight, now)
+  }
+
+  /** Counts against the share of `key`, however full its link is. False: that share is used up. */
+  takes(key: string, weight: number, now: number): boolean {
     if (now - this.#since >= shareMs) {
       this.#added.clear()
       this.#since = now
     }
     const added = this.#added.get(key) ?? 0
-    if (added >= shareWeight || waitingBytes > largeUpToBytes) return false
+    if (added >= shareWeight) return false
     this.#added.set(key, added + weight)
     return true
   }

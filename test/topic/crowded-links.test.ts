@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
+import { p2pName } from '../../src/ids/topic-name.ts'
 import { largeUpToBytes, sharedFromBytes, smallUpToBytes } from '../../src/wire/link-fill.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import type { Client } from './world.ts'
@@ -76,4 +77,27 @@ test('messages that a full link has not taken are fetched, once and in order', a
   world.waiting.delete(toEdge)
   await world.settle(2_000)
   expect(other.data(group).map(([, content]) => content)).toEqual(contents)
+})
+
+test('a full link takes a hang-up, of whose refusal no app would learn', async () => {
+  const { world, greedy: ann, other: ben } = await scene()
+  const chat = p2pName(ann.uid, ben.uid)
+  for (const client of [ann, ben]) await client.sub(chat)
+  const invite = { producer: '', n: 0, hash: 1, head: '{"webrtc":"started"}', content: '""' }
+  await ann.ask(chat, { kind: 'pub', ...invite, noecho: false })
+  ben.send(chat, { kind: 'note', what: 'call', seq: 1, event: 'accept' })
+  await world.settle()
+  world.waiting.set(toOwner, smallUpToBytes + 1)
+  ben.send(chat, { kind: 'note', what: 'call', seq: 1, event: 'hang-up' })
+  await world.settle()
+  world.waiting.delete(toOwner)
+  await world.settle(2_000)
+  expect(ann.got.map(({ info }) => info?.event)).toContain('hang-up')
+})
+
+test('logins stay valid while a link is full', async () => {
+  const { world, other } = await scene()
+  world.waiting.set(toOwner, smallUpToBytes + 1)
+  await world.settle(world.leaseMs + 1_000)
+  expect(world.node(2).hub.isSure(other.sid)).toBe(true)
 })
