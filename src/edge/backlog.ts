@@ -90,6 +90,11 @@ export function isNews(event: Streamed): event is PresEvent & { readonly what: '
   return event.kind === 'pres' && event.what === 'msg'
 }
 
+/** The news that wait of messages below `low`, which are not fetched. Behind those of a later message they would count as old. */
+export function newsBelow(backlog: readonly Streamed[] | null, low: number): PresEvent[] {
+  return (backlog ?? []).filter(isNews).filter(({ seq = 0 }) => seq < low)
+}
+
 /** Visitors of an open group lose their rights by an eviction alone. */
 export function changesRights(event: Streamed): event is ModesEvent | EvictEvent {
   return event.kind === 'modes' || event.kind === 'evict'

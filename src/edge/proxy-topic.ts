@@ -9,8 +9,8 @@ import type { Term } from '../raft/entry.ts'
 import { SmallMap } from '../small-map.ts'
 import { AttachedSessions } from './attached-sessions.ts'
 import { type Attachment, deletesMissed } from './attachment.ts'
-import { changesRights, isDeletion, maxBacklog, thinnedOut, withoutRightsOf } from './backlog.ts'
-import type { Streamed } from './backlog.ts'
+import { changesRights, isDeletion, maxBacklog, newsBelow, type Streamed } from './backlog.ts'
+import { thinnedOut, withoutRightsOf } from './backlog.ts'
 import { evictAll, evictRenamed, evictUser, takesOut } from './evictions.ts'
 import { FanOut, newsOf } from './fan-out.ts'
 import { type KnownMembers, knownMembersOf, mayBeLeftOver } from './known-members.ts'
@@ -268,6 +268,7 @@ export class ProxyTopic {
     // The last ones are gone, and watchers must hear of one before them: look twice as far back.
     if (low > next && messages.length === 0)
       return this.#deps.catchUp(this, Math.max(next, 2 * low - high), high)
+    if (low > next) for (const news of newsBelow(this.#backlog, low)) this.#passOn(news)
     for (const message of messages) {
       if (message.seq <= this.cursor) continue
       if (message.seq > this.cursor + 1) this.#fanOut.flush() // a run has no holes
@@ -332,9 +333,8 @@ export class ProxyTopic {
   /** False if nobody on this node gets the messages. */
   #isRead(): boolean {
     if (this.watchers.size > 0) return true
-    for (const attachment of this.sessions.values()) {
+    for (const attachment of this.sessions.values())
       if (!attachment.live || this.rights.mayRead(attachment)) return true
-    }
     return false
   }
 

@@ -1,4 +1,4 @@
-import type { TopicEvent } from '../chat/event.ts'
+import type { PresEvent, TopicEvent } from '../chat/event.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Clock, Counter, Metrics } from '../ports.ts'
 import { LinkShares, sharedFromBytes, smallWeight, linkWeight } from '../wire/link-fill.ts'
@@ -48,8 +48,9 @@ export class StreamLinks {
     this.#thinned.add()
     for (const run of runsOf(events.filter((event) => !isLargeNote(event)))) {
       const last = lastIfOnlyMessages(run)
-      if (last === null) this.#deps.post(to, [kind, topic, term, run])
-      else this.#deps.post(to, [topicKinds.passed, topic, term, last])
+      if (last !== null) this.#deps.post(to, [topicKinds.passed, topic, term, last])
+      const rest = last === null ? run : lastNewsOfAuthors(run)
+      if (rest.length > 0) this.#deps.post(to, [kind, topic, term, rest])
     }
   }
 }
@@ -58,6 +59,13 @@ export class StreamLinks {
 export function lastIfOnlyMessages(events: readonly SentEvent[]): number | null {
   if (!events.every(isAboutMessage)) return null
   return events.findLast(isMessage)?.[0] ?? null
+}
+
+/** A node where people only watch fetches only the last message. But apps take each as read by its author, and count from there. */
+function lastNewsOfAuthors(events: readonly SentEvent[]): PresEvent[] {
+  const news = events.filter(isNews)
+  const lasts = new Map(news.map((event) => [event.act, event]))
+  return news.filter((event) => lasts.get(event.act) === event)
 }
 
 /** Cuts the events wherever those about messages begin or end. */
@@ -75,8 +83,12 @@ function isMessage(event: SentEvent): event is PageMessage {
   return Array.isArray(event)
 }
 
+function isNews(event: SentEvent): event is PresEvent {
+  return !isMessage(event) && event.kind === 'pres' && event.what === 'msg'
+}
+
 function isAboutMessage(event: SentEvent): boolean {
-  return isMessage(event) || (event.kind === 'pres' && event.what === 'msg')
+  return isMessage(event) || isNews(event)
 }
 
 function isLargeNote(event: SentEvent): boolean {

@@ -3,7 +3,7 @@ import type { Command } from '../../src/chat/command.ts'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import { largeUpToBytes, sharedFromBytes, smallUpToBytes } from '../../src/wire/link-fill.ts'
 import { group, Scene } from '../conformance/topic.ts'
-import type { Client } from './world.ts'
+import { Client } from './world.ts'
 
 // Large calls and streams must not fill the links between an edge and an owner (P10).
 
@@ -77,6 +77,22 @@ test('messages that a full link has not taken are fetched, once and in order', a
   world.waiting.delete(toEdge)
   await world.settle(2_000)
   expect(other.data(group).map(([, content]) => content)).toEqual(contents)
+})
+
+// Apps take a message as read by its author, and count what is unread from there.
+test('who is only on `me` hears behind a full link of messages, and who wrote them', async () => {
+  const { world, uids, clients } = await Scene.make({ nodes: 2, owner: 1, place: () => 1 }, 2)
+  const phone = new Client(world, 2, uids[0]!, 'phone')
+  await phone.me()
+  world.waiting.set(toEdge, largeUpToBytes + 1)
+  for (const client of clients) client.publish(group, large)
+  await world.settle()
+  world.waiting.delete(toEdge)
+  await world.settle()
+  expect(phone.pres('msg').map(({ seq, act }) => [seq, act])).toEqual([
+    [1, undefined],
+    [2, uids[1]],
+  ])
 })
 
 test('a full link takes a hang-up, of whose refusal no app would learn', async () => {
