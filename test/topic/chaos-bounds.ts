@@ -1,7 +1,7 @@
 import { limits } from '../../src/limits.ts'
 import type { Fault } from './chaos-faults.ts'
 import type { ChaosRun } from './chaos-run.ts'
-import type { Dice } from './chaos-time.ts'
+import { Dice } from './chaos-time.ts'
 import { ampleBounds } from './chaos-world.ts'
 import type { ChaosBounds } from './chaos-world.ts'
 
@@ -22,12 +22,14 @@ export function drawPadding(dice: Dice): string {
   return dice.chance(10) ? heavyPadding : '.'.repeat(dice.pick([0, 0, 1_500]))
 }
 
-/** A node's links hold so much that it refuses reads. */
+/** A node's links swing between empty and full: it refuses some reads and calls, and leaves some messages out of its streams. */
 const crowdLinks: Fault = ({ world, note }, dice) => {
   const node = dice.pick(world.living)
   note(`crowd the links of ${node.index}`)
-  node.waitingBytes = 2 ** 30
-  world.time.after(dice.below(1_500), () => (node.waitingBytes = 0))
+  const ms = dice.below(1_500)
+  const swing = new Dice(ms)
+  node.waitingBytes = () => swing.pick([0, 20, 36, 44, 44, 60, 60]) * 2 ** 20
+  world.time.after(ms, () => (node.waitingBytes = () => 0))
 }
 
 const fillDisk: Fault = ({ world, note }, dice) => {

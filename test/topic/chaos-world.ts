@@ -161,7 +161,7 @@ export class ChaosWorld {
     for (const node of this.living) {
       node.store.lag = 0
       node.store.calm = true
-      node.waitingBytes = 0
+      node.waitingBytes = () => 0
       node.mayGrow = true
     }
   }
@@ -174,8 +174,8 @@ export class ChaosNode implements LinkEnd {
   readonly owner: TopicOwner
   readonly store: SlowStore
   up = true
-  /** What each of its links seems to hold. */
-  waitingBytes = 0
+  /** What each of its links seems to hold, whenever it looks. */
+  waitingBytes = (): number => 0
   mayGrow = true
   readonly gauges = new Map<string, number>()
   readonly #metrics: Metrics = {
@@ -210,7 +210,7 @@ export class ChaosNode implements LinkEnd {
       post: (to, m) => this.up && links.post(this, to, m),
       nodes: () => Array.from({ length: world.count }, (_, i) => i + 1).filter((i) => i !== index),
       dataNodes: () => world.count,
-      waitingBytes: () => this.waitingBytes,
+      waitingBytes: () => this.waitingBytes(),
       linkTo: (to) => (to === index ? undefined : narrow),
       mayGrow: () => this.mayGrow,
       votersOf: () => undefined,
