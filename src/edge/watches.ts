@@ -15,6 +15,8 @@ import type { WatchCosts } from './watch-costs.ts'
 const listRetryMs = 500
 /** How long a user must work with another program before others hear about it, ms. */
 const agentPauseMs = 5_000
+/** Topics that leave a list before it was read, and are kept in mind. Above: if one returns unheard, apps are not told. */
+const maxLeftEarly = 64
 
 /** Topics of one user whose owners are told in one turn. A bot may have a hundred thousand. */
 export const topicsPerTurn = 4_096
@@ -29,6 +31,8 @@ interface Watching {
   channels: Set<TopicName> | null
   /** The whole list is in `topics`. From then on, what a reading finds otherwise is news that was lost. */
   isListed: boolean
+  /** Until then: topics of which the sessions were told that they are gone, `maxLeftEarly` at most. Null: none. */
+  leftEarly: Set<TopicName> | null
   /**
    * The program that others see: the one of the latest request, on whichever node. Empty: another node
    * knows it.
@@ -111,6 +115,7 @@ export class Watches {
         unknown: new Set(),
         channels: null,
         isListed: false,
+        leftEarly: null,
         agent: it.isAlone ? userAgent : '',
         nextAgent: undefined,
         isHidden: it.isHidden,
@@ -192,6 +197,8 @@ export class Watches {
     if (!gone) this.#deps.lostChanges.entered(uid, topic, isWatched)
     this.#deps.lostChanges.forget(uid, topic)
     if (gone) {
+      if (!watching.isListed && (watching.leftEarly ??= new Set()).size < maxLeftEarly)
+        watching.leftEarly.add(topic)
       if (watching.topics.delete(topic)) this.#deps.unwatch(topic, uid)
       this.known(uid, topic)
     } else if (
@@ -248,12 +255,14 @@ export class Watches {
       isWanted: () => this.#watchers.get(uid) === watching && watching.changed === changed,
       each: (topic) => {
         if (changed.has(topic)) return
-        if (watching.isListed && !watching.topics.has(topic))
+        const isNews = watching.isListed || watching.leftEarly?.has(topic) === true
+        if (isNews && !watching.topics.has(topic))
           this.#deps.lostChanges.add({ uid, topic, gone: false })
-        this.#add(uid, watching, topic, watching.since, watching.isListed)
+        this.#add(uid, watching, topic, watching.since, isNews)
       },
       done: () => {
         watching.isListed = true
+        watching.leftEarly = null
         watching.changed = null
         this.#allKnown(watching)
       },

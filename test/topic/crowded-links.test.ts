@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
-import { p2pName } from '../../src/ids/topic-name.ts'
+import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { largeUpToBytes, sharedFromBytes, smallUpToBytes } from '../../src/wire/link-fill.ts'
 import { group, Scene } from '../conformance/topic.ts'
+import { unheard } from './unheard.ts'
 import { Client } from './world.ts'
 
 // Large calls and streams must not fill the links between an edge and an owner (P10).
@@ -116,4 +117,20 @@ test('logins stay valid while a link is full', async () => {
   world.waiting.set(toOwner, smallUpToBytes + 1)
   await world.settle(world.leaseMs + 1_000)
   expect(world.node(2).hub.isSure(other.sid)).toBe(true)
+})
+
+test('who was told that a chat is gone before their node could read their list hears of its return', async () => {
+  const { world, uids, clients } = await Scene.make({ nodes: 3, owner: 1, place: () => 1 }, 2)
+  const chat = p2pName(uids[0]!, uids[1]!)
+  for (const client of clients) await client.sub(chat)
+  world.waiting.set('1 3', largeUpToBytes)
+  const phone = new Client(world, 3, uids[1]!, 'phone')
+  phone.send(meTopic(phone.uid), { kind: 'sub' })
+  await world.settle()
+  await clients[1]!.ask(chat, { kind: 'leave', unsub: true })
+  await unheard(world, () => clients[1]!.sub(chat))
+  world.waiting.delete('1 3')
+  await world.settle(2_000)
+  const told = phone.got.map(({ pres }) => pres?.what)
+  expect(told.filter((what) => what === 'gone' || what === 'acs')).toEqual(['gone', 'acs'])
 })
