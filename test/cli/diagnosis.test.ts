@@ -24,7 +24,7 @@ function node(
       shares: { connections: 15_000 },
     },
     clock: { source: 'machine', aheadMs: 3 },
-    ring: { partitions: [{ actual: name }] },
+    ring: { partitions: [{ actual: name, replicas: [name] }] },
     nodes: { nodes: [] },
     vitals: { syncs: { bounds: [0.001, 0.025], counts: [2_000, 0, 0] }, diskFreeBytes: 2 ** 36 },
     secretVersion: 2,
@@ -267,7 +267,7 @@ test('for a node that was shut out, neither the network nor the partitions are b
     secretVersion: 1,
     readiness: { ready: false, reasons: ['a minority'] },
     status: status({ members: unlinked }),
-    ring: { partitions: [{ actual: null }] } as unknown as Said['ring'],
+    ring: { partitions: [{ actual: null, replicas: ['n1'] }] } as unknown as Said['ring'],
   })
   expect(diagnose([out, node('n2')], now).filter(({ grade }) => grade !== 'good')).toMatchObject([
     { what: 'readiness' },
@@ -279,7 +279,7 @@ test('for a node that was shut out, neither the network nor the partitions are b
 test('what an edge remembers of leaders does not count against what the data nodes say', () => {
   const muted = node('n1', {
     readiness: { ready: false, reasons: ['1 group has no leader'] },
-    ring: { partitions: [{ actual: null }] } as unknown as Said['ring'],
+    ring: { partitions: [{ actual: null, replicas: ['n1'] }] } as unknown as Said['ring'],
   })
   const found = diagnose([{ ...node('e1'), role: 'edge' }, muted], now)
   expect(found.find(({ what }) => what === 'partitions')?.grade).toBe('bad')
