@@ -1,4 +1,4 @@
-import type { Http2Stream } from 'node:http2'
+import type { Http2Stream, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import { ServerInterceptingCall } from '@grpc/grpc-js'
 import type { Metadata, Server, ServerInterceptingCallInterface } from '@grpc/grpc-js'
 import { Shares } from '../limits.ts'
@@ -7,6 +7,7 @@ import { joinWhilePaused } from '../session/paused-input.ts'
 import type { UnfinishedMessages } from '../session/unfinished-messages.ts'
 import { socketName } from '../tcp/socket-name.ts'
 import { joinSmallParts } from '../wire/small-parts.ts'
+import { keptHeaders } from './call-headers.ts'
 import { grpcStatus } from './grpc-stream.ts'
 
 /** Calls for files whose user is not known yet, half of them from one address. Above: UNAVAILABLE. */
@@ -180,34 +181,22 @@ export function keepPartsJoined(call: ServerInterceptingCallInterface): void {
 }
 
 /**
- * What is inflated before a login has no bound of ours, and the library has no option against compression.
- * With an encoding that it does not know, a compressed message ends the call with UNIMPLEMENTED.
- * The field is private, too, and the same test watches it.
+ * Sees each call before the library, which gets only some of its headers. A call may have ended already. The library does not expect that, and its error
+ * would end the process. The method is private, and the same test watches it. `seen` hears the connection of every call, after its handler if it has one.
  */
-export function refuseCompressed(call: ServerInterceptingCallInterface): void {
-  Object.assign(call, { incomingEncoding: 'any: turn compression off' })
-}
-
-/**
- * The library keeps 32 bits of a deadline, so one of 30 days would end its call at once. Clients cancel their calls at the
- * deadline themselves, and the bounds of a call do not depend on it. The timer is private, and the same test watches it.
- */
-export function ignoreDeadline(call: ServerInterceptingCallInterface): void {
-  const { deadlineTimer } = call as unknown as { readonly deadlineTimer: NodeJS.Timeout | null }
-  clearTimeout(deadlineTimer ?? undefined)
-}
-
-/**
- * A call may have ended before the library sees it. The library does not expect that, and its error would end the process.
- * The method is private, and the same test watches it. `seen` hears the connection of every call, after its handler if it has one.
- */
-export function skipEndedCalls(rpc: Server, seen: (connection: string) => void): void {
+export function screenCalls(rpc: Server, seen: (connection: string) => void): void {
   const handle = rpc['_streamHandler'].bind(rpc) as (...call: unknown[]) => void
-  rpc['_streamHandler'] = (interceptors: unknown, stream: Http2Stream, headers: unknown): void => {
+  rpc['_streamHandler'] = (
+    interceptors: unknown,
+    stream: ServerHttp2Stream,
+    all: IncomingHttpHeaders,
+  ): void => {
     const socket = stream.session?.socket
     const connection = socket === undefined ? '' : socketName(socket)
+    const headers = keptHeaders(all)
     if (stream.closed || stream.destroyed) stream.on('error', () => {}).destroy()
-    else handle(interceptors, stream, headers)
+    else if (headers !== null) handle(interceptors, stream, headers)
+    else stream.on('error', () => {}).respond({ ':status': 431 }, { endStream: true })
     seen(connection)
   }
 }

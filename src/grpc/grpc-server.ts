@@ -22,15 +22,7 @@ import type { ConnectionServer, ConnectionServerDeps } from '../session/client-p
 import { listenAt } from '../session/listen-at.ts'
 import { tlsServer } from '../session/tls-server.ts'
 import { socketName } from '../tcp/socket-name.ts'
-import {
-  CallGate,
-  ignoreDeadline,
-  keepPartsJoined,
-  queuedMessages,
-  refuseCompressed,
-  skipEndedCalls,
-  streamOf,
-} from './call-gate.ts'
+import { CallGate, keepPartsJoined, queuedMessages, screenCalls, streamOf } from './call-gate.ts'
 import { fieldCheck } from './field-count.ts'
 import type { Fields } from './fields.ts'
 import { FileCalls, TooSlow } from './file-calls.ts'
@@ -104,7 +96,7 @@ export class GrpcServer implements ConnectionServer {
       'grpc-node.max_session_memory': maxConnectionMb,
       'grpc.enable_channelz': 0,
     })
-    skipEndedCalls(rpc, (connection) => this.#connections.get(connection)?.called())
+    screenCalls(rpc, (connection) => this.#connections.get(connection)?.called())
     const asBytes = { requestDeserialize: bytesOf, responseSerialize: bytesOf }
     rpc.addService(
       {
@@ -180,8 +172,6 @@ export class GrpcServer implements ConnectionServer {
   }
 
   #intercept(call: ServerInterceptingCallInterface, isFile: boolean): ServerInterceptingCall {
-    refuseCompressed(call)
-    ignoreDeadline(call)
     keepPartsJoined(call)
     const meter = this.#connections.get(socketName(call.getConnectionInfo()))
     const own = { bytesRead: 0, bytesWritten: 0 }

@@ -5,6 +5,8 @@ import { ownJson } from '../limits.ts'
 
 /** Proxies of one request that are examined, from the right. */
 const maxHops = 32
+/** All that `clientOf` reads. */
+export const proxyHeaders = ['x-forwarded-for', 'forwarded'] as const
 
 /** The proxies that are trusted to name the client: addresses and networks. */
 export class TrustedProxies {

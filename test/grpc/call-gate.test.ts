@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream'
 import { Server } from '@grpc/grpc-js'
 import { expect, test } from 'vitest'
-import { skipEndedCalls } from '../../src/grpc/call-gate.ts'
+import { screenCalls } from '../../src/grpc/call-gate.ts'
 
 test.for([
   [{ closed: true }, 0],
@@ -12,7 +12,7 @@ test.for([
   expect(rpc['_streamHandler']).toHaveLength(3)
   let handled = 0
   rpc['_streamHandler'] = () => void handled++
-  skipEndedCalls(rpc, () => {})
+  screenCalls(rpc, () => {})
   const stream = { on: () => new PassThrough(), ...state }
   rpc['_streamHandler']([], stream, {})
   expect(handled).toBe(expected)

@@ -67,9 +67,9 @@ beforeEach(async () => {
     }),
     takesClients: () => true,
     admits: () => refusal,
-    addressOf: ({ headers, socket }: { headers: { from?: string }; socket: Socket }) => {
+    addressOf: ({ headers, socket }: { headers: { forwarded?: string }; socket: Socket }) => {
       askedAt.add(socket.localPort)
-      return headers.from ?? 'here'
+      return headers.forwarded ?? 'here'
     },
     who: ({ secret }: { secret: string }) =>
       secret === 'y' ? Promise.resolve({}) : new Promise(() => {}),
@@ -130,7 +130,7 @@ test.for([
   ['LargeFileReceive', 'an unfinished message', unfinished],
 ] as const)('calls of %s with %s are few, and end', async ([method, , bytes]) => {
   const calls = Array.from({ length: 100 }, () => call(method, bytes))
-  const other = call(method, bytes, { from: 'elsewhere' })
+  const other = call(method, bytes, { forwarded: 'elsewhere' })
   await seen()
   expect(calls.filter(({ status }) => status === 14)).toHaveLength(35)
   expect(other.status).toBe(null)
@@ -197,7 +197,7 @@ test('connections from one port to two listeners are not taken for each other', 
 
 test('many addresses together have a bound, too', async () => {
   const calls = Array.from({ length: 140 }, (_, n) =>
-    call('LargeFileServe', unfinished, { from: String(n) }),
+    call('LargeFileServe', unfinished, { forwarded: String(n) }),
   )
   await seen()
   expect(calls.filter(({ status }) => status === null)).toHaveLength(128)
@@ -222,7 +222,7 @@ test('a deadline that is more than 2^31 ms away does not end a call', async () =
 test('unfinished messages of sessions share a bound, and the address that holds most loses calls', async () => {
   refusal = null
   const part = framed(Buffer.alloc(300), 400)
-  const other = call('MessageLoop', part, { from: 'elsewhere' })
+  const other = call('MessageLoop', part, { forwarded: 'elsewhere' })
   const finished = call('MessageLoop', part)
   await seen()
   finished.stream.write(Buffer.alloc(100))

@@ -1,0 +1,62 @@
+import { once } from 'node:events'
+import { connect } from 'node:http2'
+import type { ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { grpcProtocol } from '../../src/grpc/grpc-protocol.ts'
+import type { SessionOptions } from '../../src/session/session-options.ts'
+import { eventually } from '../session/edge-fixture.ts'
+import { liveHeap } from '../session/heap.ts'
+import { LiveWorld } from '../session/live-world.ts'
+import { definition, noFiles } from './stock-client.ts'
+
+/** A node, and a connection of a proxy to it whose calls take no data. */
+async function deafClient(options: Partial<SessionOptions> = {}) {
+  const live = await LiveWorld.open(1, { trustedProxies: ['127.0.0.1'], ...options }, () => [
+    grpcProtocol({ listen: ['127.0.0.1:0'], definition, maxMessageBytes: 1_024, files: noFiles }),
+  ])
+  const edge = live.edges[0]!
+  const settings = { initialWindowSize: 0 }
+  const connection = connect(`http://127.0.0.1:${edge.otherPorts[0]}`, { settings })
+  onTestFinished(() => (connection.destroy(), live.close()))
+  await once(connection, 'localSettings')
+  const call = (headers: OutgoingHttpHeaders = {}): ClientHttp2Stream =>
+    connection
+      .request({
+        ':method': 'POST',
+        ':path': '/pbx.Node/MessageLoop',
+        'content-type': 'application/grpc',
+        ...headers,
+      })
+      .on('error', () => {})
+  return { edge, call }
+}
+
+const answerOf = async (stream: ClientHttp2Stream) => (await once(stream, 'response'))[0]
+
+test('P10: a call keeps nothing of headers that nobody reads', async () => {
+  const { edge, call } = await deafClient()
+  const before = liveHeap()
+  for (let n = 0; n < 10; n++) call({ 'many-bin': 'AA,'.repeat(10_000) })
+  await eventually(() => edge.sessions === 10)
+  expect(liveHeap() - before).toBeLessThan(3_000_000)
+})
+
+test.for([':authority', 'x-forwarded-for', 'forwarded'])(
+  'P10: those that it keeps are short: %s',
+  async (name) => {
+    const { edge, call } = await deafClient()
+    const long = call({ [name]: 'a'.repeat(5_000) }).end()
+    expect((await answerOf(long))[':status']).toBe(431)
+    call({ [name]: 'a'.repeat(3_000) })
+    await eventually(() => edge.sessions === 1)
+  },
+)
+
+test('an odd letter in a header neither hides the client, nor is written to the log', async () => {
+  const logged = vi.spyOn(console, 'error')
+  onTestFinished(() => logged.mockRestore())
+  const { edge, call } = await deafClient()
+  call({ 'x-forwarded-for': 'é, 10.7.7.7', other: 'é' })
+  await eventually(() => edge.sessions === 1)
+  expect([edge.table.all()[0]!.address, logged.mock.calls]).toEqual(['10.7.7.7', []])
+})
