@@ -18,6 +18,7 @@ const proofMs = 30_000
 const lingerMs = 1_000
 /** Before each message: whether it is compressed, and its length. */
 const prefixBytes = 5
+const emptyPrefix = Buffer.alloc(prefixBytes)
 /** What a message takes in the library's queue besides its bytes. One frame can bring thousands of empty ones. */
 const entryBytes = 256
 
@@ -180,9 +181,26 @@ export function keepPartsJoined(call: ServerInterceptingCallInterface): void {
   })
 }
 
+/** A message as it goes over a stream. */
+export function framed(message: Buffer): Buffer {
+  const frame = Buffer.concat([emptyPrefix, message])
+  frame.writeUInt32BE(message.length, 1)
+  return frame
+}
+
+/**
+ * The call is given messages that are `framed`. The library would make a copy for each call, while our bounds count a message
+ * once for all its readers. The method is private, and test/grpc/held-by-calls.test.ts watches it.
+ */
+export function takeFramed(call: ServerInterceptingCallInterface): void {
+  Object.assign(call, { serializeMessage: asItIs })
+}
+
+const asItIs = (frame: Buffer): Buffer => frame
+
 /**
  * Sees each call before the library, which gets only some of its headers. A call may have ended already. The library does not expect that, and its error
- * would end the process. The method is private, and the same test watches it. `seen` hears the connection of every call, after its handler if it has one.
+ * would end the process. The method is private, and test/grpc/call-gate.test.ts watches it. `seen` hears the connection of every call, after its handler if it has one.
  */
 export function screenCalls(rpc: Server, seen: (connection: string) => void): void {
   const handle = rpc['_streamHandler'].bind(rpc) as (...call: unknown[]) => void

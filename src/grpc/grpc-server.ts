@@ -22,7 +22,15 @@ import type { ConnectionServer, ConnectionServerDeps } from '../session/client-p
 import { listenAt } from '../session/listen-at.ts'
 import { tlsServer } from '../session/tls-server.ts'
 import { socketName } from '../tcp/socket-name.ts'
-import { CallGate, keepPartsJoined, queuedMessages, screenCalls, streamOf } from './call-gate.ts'
+import {
+  CallGate,
+  framed,
+  keepPartsJoined,
+  queuedMessages,
+  screenCalls,
+  streamOf,
+  takeFramed,
+} from './call-gate.ts'
 import { fieldCheck } from './field-count.ts'
 import type { Fields } from './fields.ts'
 import { FileCalls, TooSlow } from './file-calls.ts'
@@ -173,6 +181,7 @@ export class GrpcServer implements ConnectionServer {
 
   #intercept(call: ServerInterceptingCallInterface, isFile: boolean): ServerInterceptingCall {
     keepPartsJoined(call)
+    if (!isFile) takeFramed(call)
     const meter = this.#connections.get(socketName(call.getConnectionInfo()))
     const own = { bytesRead: 0, bytesWritten: 0 }
     const stream = streamOf(call).on('data', ({ length }: Buffer) => {
@@ -312,7 +321,7 @@ function messagesOf(method: MethodDefinition<object, object>, maxBytes: number):
     encoding: {
       encode: (text) => {
         const message = answerMessage(text)
-        return message === null ? nothing : method.responseSerialize(message)
+        return message === null ? nothing : framed(method.responseSerialize(message))
       },
     },
   }

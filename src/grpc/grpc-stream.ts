@@ -19,7 +19,7 @@ const roomyBytes = 64 * 1024
 
 /** The protobuf of model.proto. */
 export interface NodeMessages {
-  /** Makes the bytes of a ServerMsg. Empty: model.proto cannot say it. */
+  /** Makes the bytes of a ServerMsg, with their prefix. Empty: model.proto cannot say it. */
   readonly encoding: Encoding
   /** Reads a ClientMsg. Throws if the bytes are none, or have too many fields. */
   readonly read: (bytes: Buffer) => Fields

@@ -2,10 +2,11 @@ import { once } from 'node:events'
 import { connect } from 'node:http2'
 import type { ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { ServerMessage } from '../../src/edge/server-message.ts'
 import { grpcProtocol } from '../../src/grpc/grpc-protocol.ts'
 import type { SessionOptions } from '../../src/session/session-options.ts'
 import { eventually } from '../session/edge-fixture.ts'
-import { liveHeap } from '../session/heap.ts'
+import { liveBuffers, liveHeap } from '../session/heap.ts'
 import { LiveWorld } from '../session/live-world.ts'
 import { definition, noFiles } from './stock-client.ts'
 
@@ -59,4 +60,16 @@ test('an odd letter in a header neither hides the client, nor is written to the 
   call({ 'x-forwarded-for': 'é, 10.7.7.7', other: 'é' })
   await eventually(() => edge.sessions === 1)
   expect([edge.table.all()[0]!.address, logged.mock.calls]).toEqual(['10.7.7.7', []])
+})
+
+test('P10: a message that waits for many calls is in memory once, as it is counted', async () => {
+  const { edge, call } = await deafClient()
+  const calls = Array.from({ length: 50 }, () => call())
+  await eventually(() => edge.sessions === calls.length)
+  const content = 'x'.repeat(100_000)
+  const message = new ServerMessage(JSON.stringify({ data: { topic: 'grpA', seq: 1, content } }))
+  const before = liveBuffers()
+  for (const session of edge.table.all()) session.deliver(message)
+  await Promise.all(calls.map(answerOf))
+  expect(liveBuffers() - before).toBeLessThan(10 * content.length)
 })
