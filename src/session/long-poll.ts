@@ -113,9 +113,8 @@ export class LongPoll implements ClientConnection {
 
   /** Ends the session at once. What waits is dropped, also if it has ended before. */
   cut(): void {
-    this.#clear()
-    this.listener?.closed(tryAgainLater)
-    this.end(tryAgainLater, '', false)
+    this.#isOpen = false
+    this.resume()
     this.#forget() // or it would take a message back, and others would be cut for that memory
   }
 
@@ -158,6 +157,7 @@ export class LongPoll implements ClientConnection {
     this.#bounds.untaken.taken(this.#passing)
     this.#clear()
     this.#onGone()
+    this.listener?.closed(abnormal)
   }
 
   #clear(): void {
@@ -204,5 +204,5 @@ export class LongPoll implements ClientConnection {
 
 /** After its end a session's last messages can be fetched for this long, ms. */
 const lingerMs = 5_000
-/** Status of RFC 6455 for a session that is cut. */
-const tryAgainLater = 1013
+/** RFC 6455, 7.4.1: the connection broke, or has no codes. */
+const abnormal = 1006

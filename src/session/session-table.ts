@@ -18,7 +18,7 @@ export const countedBytes = 64 * 1024
 
 /** The sessions of a node, by id and by user. The limit on connections bounds it. */
 export class SessionTable {
-  /** Sessions by the address of their client. */
+  /** Connections by the address of their client. A session gives its place back when its connection is gone, which may be long after its end. */
   readonly places = new Shares()
   readonly #bySid = new Map<SessionId, Session>()
   readonly #byUser = new Map<UserId, UserEntry>()
@@ -97,7 +97,6 @@ export class SessionTable {
 
   remove(session: Session): void {
     if (!this.#bySid.delete(session.sid)) return
-    this.places.leave(session.address)
     this.#metrics.sessions.set(this.#bySid.size)
     const entry = this.#byUser.get(session.uid)
     const at = entry?.sessions.indexOf(session) ?? -1

@@ -135,11 +135,10 @@ export class Session
   }
 
   keep(key: string, frame: () => ServerMessage): void {
-    const { metrics } = this.deps
     if (this.#hasEnded) return
-    if (key === passing) return metrics.passedBy.add()
+    if (key === passing) return this.deps.metrics.passedBy.add()
     this.#news ??= new KeptNews()
-    if (this.#news.keep(key, frame())) return metrics.keptNews.add()
+    if (this.#news.keep(key, frame())) return this.deps.metrics.keptNews.add()
     this.tooSlow()
   }
 
@@ -377,6 +376,7 @@ export class Session
 
   closed(_code: number): void {
     this.#forget()
+    this.deps.table.places.leave(this.address)
   }
 
   #end(why: { code: number; reason: string }, flushing: boolean): void {

@@ -73,3 +73,17 @@ test('P10: a message that waits for many calls is in memory once, as it is count
   await Promise.all(calls.map(answerOf))
   expect(liveBuffers() - before).toBeLessThan(10 * content.length)
 })
+
+test('P10: calls whose end is not read count for their address, and leave places to others', async () => {
+  const { edge, call } = await deafClient({ maxConnections: 10 })
+  const hi = Buffer.from([0, 0, 0, 0, 2, 0x0a, 0])
+  const isTaken = async (from: string): Promise<boolean> => {
+    const answer = await answerOf(call({ 'x-forwarded-for': from }).end(hi))
+    await eventually(() => edge.sessions === 0)
+    return answer['grpc-status'] === undefined
+  }
+  let taken = 0
+  while (taken < 10 && (await isTaken('10.0.0.1'))) taken++
+  expect(taken).toBe(6)
+  expect(await isTaken('10.0.0.2')).toBe(true)
+})

@@ -19,7 +19,8 @@ function opened() {
   const memory = new MemoryShare(1_000_000, { set() {} })
   let gone = 0
   const untaken = new UntakenFrames(new MemoryShare(1_000_000, { set() {} }), time, { add() {} })
-  const limits = { bounds, high: bounds, low: bounds, largestBytes: Infinity, memory, untaken }
+  const marks = { bounds, high: bounds, low: bounds, largestBytes: Infinity }
+  const limits = { ...marks, memory, untaken, written() {} }
   const poll = new LongPoll('', limits, time, () => gone++)
   return { time, memory, limits, poll, gone: () => gone }
 }
@@ -190,4 +191,20 @@ test('P10: another node hears whose request it is, and nothing of an id that is 
     for (const body of [null, '{}'])
       expect((await fetch(url + secret, { method: 'POST', body })).status).toBe(403)
   expect(asked.map(({ address }) => address)).toEqual(['127.0.0.1', '127.0.0.1'])
+})
+
+async function sessionAt({ port }: TestEdge): Promise<string> {
+  const url = `http://127.0.0.1:${port}/v0/channels/lp?apikey=${stockKey}`
+  const { ctrl } = (await (await fetch(url)).json()) as any
+  return `${url}&sid=${ctrl.params.sid}`
+}
+
+test('P10: a session that has ended counts for its address until all is fetched', async () => {
+  await using edge = await TestEdge.open()
+  const url = await sessionAt(edge)
+  const { table } = edge.edge
+  table.all()[0]!.sendAwayNow()
+  expect([table.size, table.places.size]).toEqual([0, 1])
+  expect([(await fetch(url)).status, (await fetch(url)).status]).toEqual([200, 403])
+  expect(table.places.size).toBe(0)
 })
