@@ -5,6 +5,7 @@ import type { Peers } from '../peer/peers.ts'
 import { PeerRequests } from '../peer/requests.ts'
 import type { Respond } from '../peer/requests.ts'
 import type { Clock, Gauge, Link, Metrics, Timers } from '../ports.ts'
+import { lostMessage } from '../session/long-poll.ts'
 import type { PollAnswer, PollRelay, PollRequest } from '../session/long-polling.ts'
 import { keptCopy } from '../tcp/read-chunks.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
@@ -14,11 +15,13 @@ import { PollWindow } from './poll-window.ts'
 const answerMs = 40_000
 /** Requests without an answer. A poll stays one after its client has hung up, so one address may have only as many as are free. Above: `unreachable`. */
 export const maxPassedOn = 65_536
-/** Messages whose write was cut, on their way back without a wait, bytes; one address may have as much as is free. Above: they wait for room. */
+/** Messages whose write was cut, on their way back, bytes; one address may have as much as is free. Above: they are dropped, and their sessions end. */
 const maxReturningBytes = 4 * 1024 * 1024
 const kinds = { request: peerKinds.pollRequest, response: peerKinds.pollResponse }
 /** A poll of no session, which nodes of every version answer at once: `gone`. Null, from 0.4.6 on: the message before it was dropped. */
 const probe: PollRequest = { sid: '', message: null }
+
+type Done = (answer: PollAnswer | 'unreachable') => void
 
 export interface PollRelayDeps {
   readonly self: NodeIndex
@@ -77,38 +80,36 @@ export class PeerPollRelay implements PollRelay {
   /** If a message may have been lost on the way, the session counts as gone: its client would go on with a gap (P4). */
   ask(to: NodeIndex, request: PollRequest): Promise<PollAnswer | 'unreachable'> {
     const { address, message, missed } = request
-    if (missed !== undefined && address !== undefined) {
-      const free = maxReturningBytes - this.#returningBytes
-      if (this.#returning.admits(address, free))
-        return this.#return(to, request, address, missed.length)
-    }
     return new Promise((resolve) => {
-      const bytes = (message ?? missed)?.length
       const send = (): void => this.#send(to, request, resolve)
-      if (bytes === undefined || address === undefined || !this.#deps.peers.isUp(to)) send()
-      else this.#windowOf(to).offer(address, bytes, send, () => resolve('unreachable'))
+      if (address === undefined || !this.#deps.peers.isUp(to)) send()
+      else if (missed !== undefined) this.#return(to, { ...request, address, missed }, resolve)
+      else if (message === null) send()
+      else this.#windowOf(to).offer(address, message.length, send, () => resolve('unreachable'))
     })
   }
 
   /** Polls do not wait for room. So this must not either, or the next message of its session would overtake it (P4). */
   #return(
     to: NodeIndex,
-    request: PollRequest,
-    address: string,
-    bytes: number,
-  ): Promise<PollAnswer | 'unreachable'> {
+    request: PollRequest & { address: string; missed: Buffer },
+    done: Done,
+  ): void {
+    const { address, missed } = request
+    if (!this.#returning.admits(address, maxReturningBytes - this.#returningBytes)) {
+      return this.#send(to, { ...request, missed: lostMessage }, done)
+    }
+    const bytes = missed.length
     this.#returning.take(address, bytes)
     this.#returningBytes += bytes
-    return new Promise((resolve) => {
-      this.#send(to, request, (answer) => {
-        this.#returning.leave(address, bytes)
-        this.#returningBytes -= bytes
-        resolve(answer)
-      })
+    this.#send(to, request, (answer) => {
+      this.#returning.leave(address, bytes)
+      this.#returningBytes -= bytes
+      done(answer)
     })
   }
 
-  #send(to: NodeIndex, request: PollRequest, done: (it: PollAnswer | 'unreachable') => void): void {
+  #send(to: NodeIndex, request: PollRequest, done: Done): void {
     const { address = '' } = request
     const hasPlace = this.#passedOn.admits(address, maxPassedOn - this.#requests.outstanding)
     if (!hasPlace || !this.#deps.peers.isUp(to)) return done('unreachable')

@@ -12,6 +12,9 @@ export type QueueLimits = Pick<
 /** One message as the client gets it: JSON text without a frame. */
 export const pollEncoding: Encoding = { encode: (json) => Buffer.from(json) }
 
+/** Comes back in place of a message that could not. Nodes up to 0.4.10 answer a poll with it, as if nothing had come in time. */
+export const lostMessage = Buffer.alloc(0)
+
 /** Gets one message, and owes a `waitFor` then. Null: nothing came in time; poll again. `gone`: the session has ended. */
 export type PollDone = (message: Buffer | null | 'gone') => void
 
@@ -91,9 +94,10 @@ export class LongPoll implements ClientConnection {
     this.#hand()
   }
 
-  /** A message that did not get through goes with the next poll. */
+  /** A message that did not get through goes with the next poll. After one that is lost, the session would go on with a gap (P4). */
   giveBack(message: Buffer): void {
     if (this.#isGone) return
+    if (message.length === lostMessage.length) return this.cut()
     this.#messages.unshift(message)
     this.#count(message.length)
     this.#bounds.untaken.wait(this, [message])

@@ -34,7 +34,7 @@ export interface PollRequest {
   readonly tooLarge?: RequestIdentity
   /** A poll got this, and its client had hung up: it goes with the next poll. */
   readonly missed?: Buffer
-  /** That of the client: addresses take turns on a full link. Without it `missed` never waits. Nodes up to 0.4.9 name none. */
+  /** That of the client: addresses take turns on a full link. Without it `missed` has no bound. Nodes up to 0.4.9 name none. */
   readonly address?: string
 }
 

@@ -128,13 +128,23 @@ test('P4: a message whose write was cut is back before the next poll, although t
   expect(own.map(({ request }) => (request.missed ? 'back' : 'poll'))).toEqual(['back', 'poll'])
 })
 
+test('P4, P10: above the share of its address it is not kept, and its session hears that before the next poll', async () => {
+  const { served, near } = twoNodes()
+  void near.ask(2, { ...poll, address: 'crowd', message: large })
+  for (let i = 0; i < 5; i++) void near.ask(2, { ...poll, address: 'a', missed: large })
+  void near.ask(2, { ...poll, address: 'a' })
+  await turn()
+  const sizes = served.slice(1).map(({ request }) => request.missed?.length ?? 'poll')
+  expect(sizes).toEqual([large.length, large.length, large.length, 0, 0, 'poll'])
+})
+
 test('what has come back leaves the share of its address', async () => {
   const { served, near } = twoNodes()
   void near.ask(2, { ...poll, address: 'crowd', message: large })
   for (let count = 2; count < 8; count++) {
     const back = near.ask(2, { ...poll, address: 'a', missed: large })
     await turn()
-    expect(served).toHaveLength(count)
+    expect([served.length, served.at(-1)!.request.missed?.length]).toEqual([count, large.length])
     served.at(-1)!.answer(null)
     await back
   }

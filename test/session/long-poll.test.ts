@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { work } from '../../src/edge/work-debts.ts'
 import { MemoryShare } from '../../src/limits.ts'
-import { LongPoll } from '../../src/session/long-poll.ts'
+import { LongPoll, lostMessage } from '../../src/session/long-poll.ts'
 import type { PollDone } from '../../src/session/long-poll.ts'
 import { pollKeepAliveMs } from '../../src/session/long-polling.ts'
 import type { PollRelay, PollRequest } from '../../src/session/long-polling.ts'
@@ -207,4 +207,11 @@ test('P10: a session that has ended counts for its address until all is fetched'
   expect([table.size, table.places.size]).toEqual([0, 1])
   expect([(await fetch(url)).status, (await fetch(url)).status]).toEqual([200, 403])
   expect(table.places.size).toBe(0)
+})
+
+test('P4: a session ends when it hears that a message cannot come back', () => {
+  const { poll, gone } = opened()
+  poll.push(Buffer.from('two'))
+  poll.giveBack(lostMessage)
+  expect([poll.isOpen, poll.waiting, gone()]).toEqual([false, 0, 1])
 })
