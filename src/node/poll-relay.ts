@@ -117,7 +117,7 @@ export class PeerPollRelay implements PollRelay {
     this.#requests.ask(to, request, answerMs, (answer, end) => {
       this.#passedOn.leave(address)
       if (Buffer.isBuffer(answer)) this.#taken.add(to)
-      if (end === 'answer') done(answer as PollAnswer)
+      if (end === 'answer') done(ownAnswer(answer as PollAnswer))
       else if (end === 'not-sent') done('unreachable')
       // What a client has sent may wait there for long, while its session takes no more.
       else done(end === 'timeout' && request.message !== null ? null : 'gone')
@@ -180,4 +180,9 @@ function ownRequest(request: PollRequest): PollRequest {
   const { message, missed } = request
   if (missed !== undefined) return { ...request, missed: keptCopy(missed) }
   return message === null ? request : { ...request, message: keptCopy(message) }
+}
+
+/** The same for a message that waits for its client. */
+function ownAnswer(answer: PollAnswer): PollAnswer {
+  return Buffer.isBuffer(answer) ? keptCopy(answer) : answer
 }

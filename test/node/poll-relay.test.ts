@@ -206,6 +206,14 @@ test.each(['message', 'missed'] as const)(
   },
 )
 
+test('P10: neither does an answer, which waits for a client that does not read', async () => {
+  const { served, near } = twoNodes()
+  const asked = near.ask(2, poll)
+  await turn()
+  served[0]!.answer(large.subarray(0, 100))
+  expect(((await asked) as Buffer).buffer.byteLength).toBe(100)
+})
+
 /** A node with real links. */
 async function linked(self: number, deps: Pick<PollRelayDeps, 'serve' | 'underWay'>) {
   const router = new MessageRouter(noMetrics)
