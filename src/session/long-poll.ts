@@ -6,7 +6,7 @@ import type { TurnFlusher } from './turn-flusher.ts'
 /** What the queue of a WebSocket obeys, too. */
 export type QueueLimits = Pick<
   TurnFlusher,
-  'bounds' | 'high' | 'low' | 'largestBytes' | 'memory' | 'untaken'
+  'bounds' | 'high' | 'low' | 'largestBytes' | 'memory' | 'untaken' | 'written'
 >
 
 /** One message as the client gets it: JSON text without a frame. */
@@ -183,6 +183,7 @@ export class LongPoll implements ClientConnection {
       this.#count(-message.length)
       this.#bounds.untaken.taken(this, 1)
       this.#bounds.untaken.wait(this.#passing, [message])
+      this.#bounds.written(1, message.length)
       this.progress++
       this.#isUnderWay = true // at once: the next poll may have come with the same read of a link
       this.#end(message)

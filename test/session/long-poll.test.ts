@@ -199,6 +199,15 @@ async function sessionAt({ port }: TestEdge): Promise<string> {
   return `${url}&sid=${ctrl.params.sid}`
 }
 
+test('the metrics count what polls take', async () => {
+  await using edge = await TestEdge.open()
+  const url = await sessionAt(edge)
+  await fetch(url, { method: 'POST', body: '{"hi":{"ver":"0.25"}}' })
+  const { byteLength } = await (await fetch(url)).arrayBuffer()
+  const counted = ['frames', 'bytes'].map((it) => edge.counts.get(`session_${it}_out_total`))
+  expect(counted).toEqual([1, byteLength])
+})
+
 test('P10: a session that has ended counts for its address until all is fetched', async () => {
   await using edge = await TestEdge.open()
   const url = await sessionAt(edge)
