@@ -10,7 +10,7 @@ import type { Effect } from '../partition/effect.ts'
 import type { Clock } from '../ports.ts'
 import { chunksOf } from './chunks.ts'
 import { refuseStranger } from './descent.ts'
-import { eraseFromBackup, isErasedFile } from './erase.ts'
+import { eraseFromBackup, isErasedFile, isWrittenBy } from './erase.ts'
 import { hasItsHash } from './file-content.ts'
 import { backupId } from './manifest.ts'
 import type { ClusterName, Counts, BackupManifest, StoredFile } from './manifest.ts'
@@ -91,6 +91,8 @@ export async function createBackup(
   const erased = new Set<UserId>()
   const unreadable = new Set<string>()
   const beingNamed = new Set<string | null>()
+  const erasedBefore = new Set(before?.erased)
+  const withTheirWords = new Set<number>()
   let done = 0
   await someAtOnce(partitionsAtOnce, [...partitions.keys()], async (i) => {
     for await (const rows of chunksOf(source.rows(i + 1))) {
@@ -99,6 +101,7 @@ export async function createBackup(
         noteUnreadable(row, unreadable)
         const user = erasedUserIn(row)
         if (user !== null) erased.add(user)
+        if (isWrittenBy(row, erasedBefore)) withTheirWords.add(i)
         const file = fileIn(row)
         if (file !== null) found.set(file.id, { ...file, partition: i })
         beingNamed.add(fileNamedIn(row))
@@ -137,7 +140,7 @@ export async function createBackup(
     ...(source.isRescued === true && { isRescued: true }),
     ...(damage !== undefined && { damage }),
   }
-  const cleaned = await withoutErased(manifest, erased, before, [...found.values()], to)
+  const cleaned = await withoutErased(manifest, before, [...found.values()], withTheirWords, to)
   await to.refuseGaps(cleaned)
   await to.save(cleaned)
   // A rescue names no cluster, but the place must show that it has had a backup.
@@ -220,21 +223,22 @@ function refuseEmpty(counts: Counts, before: BackupManifest | null, to: Reposito
 
 /**
  * Files and rows of an erased user leave the cluster only after a while, and no later backup looks at this one again. So all of it
- * is searched if somebody was erased since the last one, and otherwise the partitions that still have files of theirs.
+ * is searched if somebody was erased since the last one, and otherwise the partitions that still have files or words of theirs.
  */
 function withoutErased(
   manifest: BackupManifest,
-  users: ReadonlySet<UserId>,
   before: BackupManifest | null,
   files: readonly FoundFile[],
+  withTheirWords: ReadonlySet<number>,
   at: Repository,
 ): Promise<BackupManifest> {
+  const users = new Set(manifest.erased)
   const isOwn = isSameCluster(manifest.cluster, before?.cluster) !== false
   const known = new Set(isOwn ? before?.erased : [])
   const isAnyNew = [...users].some((user) => !known.has(user))
   const theirs = files.filter((file) => isErasedFile(file, users))
-  const withFiles = new Set(theirs.map(({ partition }) => partition))
-  return eraseFromBackup(manifest, at, users, (it) => isAnyNew || withFiles.has(it))
+  const suspects = new Set([...withTheirWords, ...theirs.map(({ partition }) => partition)])
+  return eraseFromBackup(manifest, at, users, (it) => isAnyNew || suspects.has(it))
 }
 
 /** The backup on which the next one builds. Null: there is none. Throws BackupUnusable if it is of another cluster. */

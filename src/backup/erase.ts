@@ -1,7 +1,7 @@
 import { fileNamed } from '../chat/attachments.ts'
 import { decodeManifest, usageOf, usageOfAll } from '../chat/file-manifest.ts'
 import type { Manifest } from '../chat/file-manifest.ts'
-import { decodeMessage } from '../chat/message-row.ts'
+import { decodeMessage, messageFacts } from '../chat/message-row.ts'
 import { Reactions } from '../chat/reactions.ts'
 import { fromJsonRow, ifReadable, numberFromKey } from '../chat/row-bytes.ts'
 import type { Row } from '../chat/entity.ts'
@@ -144,11 +144,17 @@ export function isErasedFile(
 export function authorsIn(row: TopicRow): readonly string[] {
   const { table, key, value } = row
   const authors = ifReadable(() => {
-    if (table === tables.messages) return [decodeMessage(value).from]
+    if (table === tables.messages) return [messageFacts(value).from]
     if (table === tables.scheduled) return [authorIn(key)]
     return table === tables.reaction ? [...new Reactions([row]).users(numberFromKey(key))] : []
   })
   return authors ?? []
+}
+
+/** True for a message or reaction of one of these users. Each backup asks that of all its rows. */
+export function isWrittenBy(row: Effect, users: ReadonlySet<string>): boolean {
+  const found = users.size === 0 ? null : topicRowOf(row)
+  return found !== null && authorsIn(found).some((author) => users.has(author))
 }
 
 /** Rows of whole topics, as a backup would have them after the erasure of these users. It reads `rows` twice. */

@@ -74,6 +74,16 @@ test('a new backup is searched for an erased user, also if that of a copy knows 
   }
 })
 
+test('what the cluster still has of an erased user is in no later backup either', async () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(ben, team, { kind: 'sub' })
+  w.run(ben, team, pub('a word of Ben'))
+  w.ask(ben, { kind: 'close', admin: 'operator', forget: true })
+  await backup(w)
+  expect(await textOf((await backup(w)).id)).not.toContain('a word of Ben')
+})
+
 test('names of theirs that were under way between partitions go, too', async () => {
   const mailOf = (uid: UserId, name: string): OutboxItem[] => [
     { to: `tag:email:${name}`, fact: { kind: 'tag', target: meTopic(uid), gone: false } },
