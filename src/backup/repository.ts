@@ -12,6 +12,8 @@ import type { BackupStorage } from './storage.ts'
 
 const manifestFolder = 'backups'
 const chunkFolder = 'chunks'
+/** A chunk, or its draft. The place may be a folder or bucket in which another program has `chunks`, too. */
+const ownChunk = new RegExp(`^${chunkFolder}/([0-9a-f]{2})/\\1[0-9a-f]{62}[^/]*$`)
 const markPath = 'running'
 /** Names a disk of the cluster that has made the last backup. Nodes read this, because manifests are large and may be encrypted. */
 const diskPath = 'made-by'
@@ -232,7 +234,7 @@ export class Repository {
     }
     if (!isCertain) return old
     for (const path of await this.storage.list(chunkFolder, this.onStep)) {
-      if (!needed.has(path)) await this.#remove(path)
+      if (!needed.has(path) && ownChunk.test(path)) await this.#remove(path)
     }
     for (const chunk of this.#known) if (!needed.has(pathOf(chunk))) this.#known.delete(chunk)
     return old

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createBackup } from '../../src/backup/create.ts'
 import { eraseFromAll } from '../../src/backup/erase.ts'
@@ -121,6 +121,19 @@ test('a backup whose chunks somebody has removed meanwhile does not come to exis
   }
   await expect(backup(withFile(), to)).rejects.toThrow('Start again')
   expect(await to.ids()).toEqual([])
+})
+
+test.for([
+  ['a chunk that no backup needs', `ab/${'ab'.repeat(32)}`, false],
+  ['the draft of one', `ab/${'ab'.repeat(32)}.7-1.part`, false],
+  ['a file of another program', 'fake/000001', true],
+  ['a chunk of a place within this one', `chunks/ab/${'ab'.repeat(32)}`, true],
+] as const)('what stays in the folder of the chunks: %s', async ([, name, stays]) => {
+  const path = join(place, 'chunks', name)
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, 'something')
+  await opened().prune(1)
+  expect(existsSync(path)).toBe(stays)
 })
 
 test('a new backup keeps its chunks while the list of the place does not show it yet', async () => {
