@@ -54,6 +54,10 @@ test('a list fails if there are backups and none can be read', async () => {
   await expect(list()).rejects.toMatchObject({ exit: 'failed' })
 })
 
+test('an empty place, as of a variable that is not set, is not the current folder', () => {
+  expect(() => openRepository('', undefined)).toThrow('Name a folder')
+})
+
 test('a key that cannot be read is named with its option', () => {
   expect(() => openRepository('nowhere', tmpdir())).toThrow('--key-file takes the file')
 })
