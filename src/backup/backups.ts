@@ -207,6 +207,12 @@ export class Backups {
     if (led.size < partitions) throw new BackupFailed(noLeader, true)
     const isComplete = states.some(([, , complete]) => complete.length > 0)
     if (!isComplete && states.some(([, occupied]) => occupied.length > 0)) {
+      const begun = this.#deps.restorer.unfinished()?.backup ?? backup
+      if (begun !== backup) {
+        throw new BackupFailed(
+          `the restore of another backup is not finished; ${restoreCure(begun)}. For this one, found a new cluster`,
+        )
+      }
       throw new BackupFailed(
         'the cluster is not empty: a restore would mix two sets of users. If an earlier run of this one has finished, nothing is left to do. Otherwise found a new one, with empty data folders. For a single topic or user there are --topic and --user',
       )

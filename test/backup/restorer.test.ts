@@ -198,6 +198,7 @@ describe('a restore', () => {
     await put(id, [mark, ...backup.get(id)!.slice(0, 3)])
     expect(await settled(restorer.prepare('backup 1'))).toEqual([ids, [], []])
     expect(await settled(restorer.prepare('backup 2'))).toEqual([ids, [id], []])
+    await expect(settled(backupsOf(world).prepare('backup 2'))).rejects.toThrow('PLACE backup 1')
   })
 
   test('whose end was interrupted writes nothing again', async () => {
