@@ -244,6 +244,10 @@ test('a backup of a damaged store says so, and is restored only by its id', asyn
   const marked = expect.stringContaining('checksum')
   expect(backups.map((it) => it.damage)).toEqual([undefined, marked, marked])
   await expect(offline('backup', 'verify', place)).rejects.toThrow('may have wrong rows')
+  const said = vi.spyOn(process.stderr, 'write').mockImplementation(() => true)
+  await offline('backup', 'export', place)
+  await expect(offline('backup', 'show', place, 'grpAAAAAAAAAAE')).rejects.toThrow('has no')
+  expect(said.mock.calls.join().match(/may have wrong rows/g)).toHaveLength(2)
 
   const restore = (...words: string[]) => flotilla('backup', 'restore', place, ...words)
   await expect(restore()).rejects.toThrow('Name the backup')

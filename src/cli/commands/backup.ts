@@ -285,7 +285,9 @@ const showCommand: CommandModule<object, OneBackup & { name: string }> = {
       )
     const lines = await explained(async () => {
       const from = openRepository(place, keyFile)
-      return printLines(showFromBackup(await from.named(id, realClock), from, topic))
+      const manifest = await from.named(id, realClock)
+      tellWrongRows(manifest)
+      return printLines(showFromBackup(manifest, from, topic))
     })
     if (lines === 0) throw new CommandFailed('refused', `the backup has no ${name}`)
   },
@@ -298,7 +300,9 @@ const exportCommand: CommandModule<object, OneBackup> = {
   handler: ({ place, id, 'key-file': keyFile }) =>
     explained(async () => {
       const from = openRepository(place, keyFile)
-      await printLines(exportBackup(await from.named(id, realClock), from))
+      const manifest = await from.named(id, realClock)
+      tellWrongRows(manifest)
+      await printLines(exportBackup(manifest, from))
     }),
 }
 
