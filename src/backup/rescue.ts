@@ -13,7 +13,8 @@ import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import { decodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
-import { backupRange } from '../partition/rows.ts'
+import { completeSuffix } from '../partition/restore-marks.ts'
+import { backupRange, restoringKey } from '../partition/rows.ts'
 import type { BackupSource } from './create.ts'
 import { chooseSource, isDoubtful, isOutdated } from './rescue-source.ts'
 import type { SourceChoice, LeftFolder, RescueSource } from './rescue-source.ts'
@@ -54,6 +55,8 @@ export class Rescue implements BackupSource {
   readonly doubtful: readonly GroupId[]
   /** Partitions that come only from a store which its node has replaced since. */
   readonly outdated: readonly GroupId[]
+  /** Partitions that have only some rows of a restore, with the id of its backup. */
+  readonly halfRestored = new Map<GroupId, string>()
   /** Of partition 1, 2, and so on. */
   readonly #choices: readonly SourceChoice[]
   readonly #copies: readonly Copies[]
@@ -88,7 +91,12 @@ export class Rescue implements BackupSource {
     for (const files of folders.map(({ data }) => join(data, 'files'))) {
       if (existsSync(files)) copies.push(await Copies.open(files, partitions))
     }
-    return new Rescue(at, choices, copies, bucket)
+    const rescue = new Rescue(at, choices, copies, bucket)
+    for (const [i, { source }] of choices.entries()) {
+      const mark = source === null ? undefined : await restoreMarkIn(source, i + 1)
+      if (mark?.endsWith(completeSuffix) === false) rescue.halfRestored.set(i + 1, mark)
+    }
+    return rescue
   }
 
   async damage(): Promise<string | undefined> {
@@ -128,7 +136,7 @@ export class Rescue implements BackupSource {
         rows.push(isReplaced ? newer[at++]! : { key, value })
       }
       if (last === undefined) for (const row of newer.slice(at)) rows.push(row)
-      yield rows.filter(({ value }) => value !== null)
+      yield rows.filter((row) => row.value !== null && !isRestoreMark(row))
       if (last === undefined) return
       gte = Buffer.concat([last[0], Buffer.of(0)])
     }
@@ -168,6 +176,17 @@ async function* objectParts(
     if (part?.length !== to - from) return
     yield part
   }
+}
+
+function isRestoreMark({ key }: Effect): boolean {
+  return Buffer.compare(key, restoringKey) === 0
+}
+
+/** Undefined: no restore was under way in this partition. */
+async function restoreMarkIn(source: RescueSource, id: GroupId): Promise<string | undefined> {
+  const stored = await source.rows?.store.get(Buffer.concat([groupPrefix(id), restoringKey]))
+  const { value = stored } = (await newerRows(source, id)).find(isRestoreMark) ?? {}
+  return value ? Buffer.from(value).toString() : undefined
 }
 
 /** The rows that entries of the log change and the store does not have yet, in the order of their keys. */

@@ -16,6 +16,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { completeMark } from '../../src/backup/restorer.ts'
 import { openRepository } from '../../src/cli/commands/backup-place.ts'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { program } from '../../src/cli/program.ts'
@@ -25,6 +26,7 @@ import { groupPrefix, metaGroup } from '../../src/ids/group-id.ts'
 import type { MetaState } from '../../src/meta/meta-state.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import { whyNotOneCluster } from '../../src/placement/one-cluster.ts'
+import { restoringKey } from '../../src/partition/rows.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { asideFolder, setAside } from '../../src/store/damage.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
@@ -172,6 +174,36 @@ async function summaryFrom(folder: string): Promise<unknown> {
   await rescueFrom(folder, '--incomplete', '--json')
   return JSON.parse(out)
 }
+
+test('half of a restore is rescued only if told to, and one that has all its rows at once', async () => {
+  const copy = copyOfData()
+  const marked = async (mark: string) => {
+    const store = await openStore(copy)
+    const key = Buffer.concat([groupPrefix(2), restoringKey])
+    await store.write([{ key, value: Buffer.from(mark) }])
+    await store.close()
+    return rescueFrom(copy, '--file-s3', settings)
+  }
+  expect(await marked(completeMark('B1'))).toMatchObject({ exit: 'ok' })
+  expect(await marked('B1')).toMatchObject({
+    exit: 'refused',
+    err: expect.stringContaining('flotilla backup restore PLACE B1'),
+  })
+  expect(await summaryFrom(copy)).toMatchObject({ users: 1, halfRestoredPartitions: [2] })
+})
+
+test('a rescued backup is not called complete, and the list tells it from the others', async () => {
+  const place = mkdtempSync(join(dir, 'backup-'))
+  const said = vi.spyOn(process.stderr, 'write').mockImplementation(() => true)
+  vi.spyOn(process.stdout, 'write').mockImplementation(() => true)
+  await program(['backup', 'rescue', place, '--data', data, '--file-s3', settings]).parseAsync()
+  for (const command of ['verify', 'list']) {
+    said.mockClear()
+    await program(['backup', command, place]).parseAsync()
+    expect(said.mock.calls.join()).toContain('was rescued')
+    expect(said.mock.calls.join()).not.toContain('is complete')
+  }
+})
 
 function firstFile(folder: string, ending: string): string {
   return join(

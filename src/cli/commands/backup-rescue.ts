@@ -60,7 +60,7 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
         type: 'boolean',
         default: false,
         describe:
-          'also without partitions that are in none of the folders (whoever was in them is lost), with those that only an old folder damaged-TIME has, or without the bucket of the files',
+          'also without partitions that are in none of the folders (whoever was in them is lost), with those that only an old folder damaged-TIME has, with half of a restore, or without the bucket of the files',
       }) as never,
   handler: async ({ place, json, data, incomplete, 'key-file': keyFile, 'file-s3': fileS3 }) => {
     const line = new ProgressLine()
@@ -73,17 +73,8 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
       const folders = nodes.map((node) => leftFolder(node, nodes, named.get(node.data) ?? []))
       const rescue = await Rescue.open(folders, partitions, realClock.now(), bucket)
       for (const node of nodes) tellDoubts(node.data, rescue)
-      const lost = `${rescue.missing.length} of ${partitions} partitions`
-      const outdated = `${counted(rescue.outdated.length, 'partition')} ${fromOldStore}`
-      const lacks: string[] = []
-      if (rescue.missing.length > 0) {
-        lacks.push(
-          `${lost} are in none of these folders. Name more folders with --data, or use an older backup.`,
-        )
-      }
-      if (rescue.outdated.length > 0)
-        lacks.push(`${outdated}. Name more folders with --data, or use a backup.`)
       const keepers = new Set(folders.map(filesKeptBy))
+      const lacks = partitionFaults(rescue)
       if (bucket === null && keepers.has('bucket')) {
         lacks.push(`the files of this cluster are in a bucket. ${nameBucket}.`)
       }
@@ -100,7 +91,8 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
       line.end()
       tellWrongRows(manifest)
       tellWithoutCopy(manifest.missingFiles, keepers, fileS3)
-      if (rescue.outdated.length > 0) say(outdated)
+      if (rescue.outdated.length > 0) say(outdatedText(rescue))
+      if (rescue.halfRestored.size > 0) say(halfRestoredText(rescue))
       if (rescue.doubtful.length > 0)
         say(`${counted(rescue.doubtful.length, 'partition')} ${fromDoubtfulStore}`)
       if (json)
@@ -109,15 +101,43 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
           missingPartitions: rescue.missing,
           outdatedPartitions: rescue.outdated,
           doubtfulPartitions: rescue.doubtful,
+          halfRestoredPartitions: [...rescue.halfRestored.keys()],
         })
       say(`${manifest.id}: ${contentOf(manifest.counts)}`)
-      if (rescue.missing.length > 0) say(`${lost} are lost`)
+      if (rescue.missing.length > 0) say(`${lostText(rescue)} are lost`)
       say('What only the other nodes had is missing, also if it was acknowledged.')
       say(`Restore it into a new cluster: flotilla backup restore ${place} --config FILE`)
     } finally {
       for (const node of nodes) await node.close()
     }
   },
+}
+
+/** What only `--incomplete` accepts, each with its cure. */
+function partitionFaults(rescue: Rescue): string[] {
+  const more = 'Name more folders with --data, or'
+  const [backup] = rescue.halfRestored.values()
+  const faults: string[] = []
+  if (rescue.missing.length > 0)
+    faults.push(`${lostText(rescue)} are in none of these folders. ${more} use an older backup.`)
+  if (rescue.outdated.length > 0) faults.push(`${outdatedText(rescue)}. ${more} use a backup.`)
+  if (backup !== undefined) {
+    const again = `repeat it in a new cluster: flotilla backup restore PLACE ${backup}`
+    faults.push(`${halfRestoredText(rescue)}. ${more} ${again}`)
+  }
+  return faults
+}
+
+function lostText({ missing, partitions }: Rescue): string {
+  return `${missing.length} of ${partitions} partitions`
+}
+
+function outdatedText({ outdated }: Rescue): string {
+  return `${counted(outdated.length, 'partition')} ${fromOldStore}`
+}
+
+function halfRestoredText({ halfRestored }: Rescue): string {
+  return `a restore was not finished in ${counted(halfRestored.size, 'partition')}, so any of its rows and files may be missing`
 }
 
 /** Throws CommandFailed unless the nodes are of one cluster: the logs of two cannot be compared. */

@@ -27,12 +27,14 @@ export function summaryOf({
   files,
   missingFiles,
   unreadable,
+  isRescued,
   damage,
 }: BackupManifest) {
   const of = {
     files: files.length,
     missingFiles: missingFiles.length,
     ...(unreadable && { unreadable }),
+    ...(isRescued === true && { isRescued }),
     ...(damage !== undefined && { damage }),
     // Enough for people to tell a cluster from its copy.
     ...(cluster?.disks && { cluster: cluster.disks[0]?.slice(0, 8) }),
@@ -135,6 +137,11 @@ export function tellKeptForSilence(member: string | undefined): void {
   say(
     `${member} does not answer, and only it could tell of a damaged store. So --keep removes nothing until the place is full. Start that node, or remove it from the cluster`,
   )
+}
+
+export function tellRescued({ id, isRescued }: Pick<BackupManifest, 'id' | 'isRescued'>): void {
+  if (isRescued === true)
+    say(`${id} was rescued from a lost cluster, and lacks what only the lost nodes had`)
 }
 
 type Marked = Pick<BackupManifest, 'id' | 'damage'>

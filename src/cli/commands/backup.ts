@@ -49,6 +49,7 @@ import {
   tellKeptForDamage,
   tellKeptForSilence,
   tellMisfits,
+  tellRescued,
   tellSpared,
   tellUnreadable,
   tellRotten,
@@ -220,7 +221,10 @@ const listCommand: CommandModule<object, PlaceArguments> = {
         it.cluster ?? null,
       ]),
     )
-    for (const backup of backups) tellWrongRows(backup)
+    for (const backup of backups) {
+      tellRescued(backup)
+      tellWrongRows(backup)
+    }
   },
 }
 
@@ -248,7 +252,8 @@ const verifyCommand: CommandModule<object, OneBackup> = {
     refuseMissingFiles(manifest)
     refuseWrongRows(manifest)
     refuseMisfits(manifest, faults)
-    const verdict = manifest.missingFiles.length === 0 ? 'is complete' : 'has all else'
+    const verdict = manifest.isRescued === true ? 'can be restored' : 'is complete'
+    if (!json) tellRescued(manifest)
     if (!json) say(`${manifest.id} ${verdict}: ${contentOf(manifest.counts)}`)
   },
 }
