@@ -50,7 +50,8 @@ export function openRepository(
   onStep?: () => void,
 ): Repository {
   // A variable that is not set would put the backups wherever cron starts its commands.
-  if (place === '') throw new CommandFailed('usage', 'the place is empty. Name a folder, or s3:FILE')
+  if (place === '')
+    throw new CommandFailed('usage', 'the place is empty. Name a folder, or s3:FILE')
   if (place.startsWith('s3:')) refuseMissingSettings(place.slice('s3:'.length))
   return new Repository(
     openStorage(place),
