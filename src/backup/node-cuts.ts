@@ -20,6 +20,7 @@ const idleMs = 120_000
 const lookEveryMs = 250
 const outOfSpace =
   'its disk has become full, and the backup held space there. Make room (docs/operating/full-disk.md), or back up when less is written'
+const viewGone = 'it has restarted, or nobody has read from it for too long. Start the backup again'
 /** The page that begins at this key is empty. To read it only keeps the cut. */
 export const behindLastRow = backupRange.lt
 
@@ -100,7 +101,7 @@ export class NodeCuts {
     maxBytes: number,
   ): Promise<RowsPage> {
     const found = this.#cuts.get(cut)
-    if (found === undefined) throw new Error('this node does not have the backup any more')
+    if (found === undefined) throw new Error(viewGone)
     this.keep(cut)
     const { pace } = this.#deps
     const read = () =>

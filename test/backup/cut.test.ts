@@ -123,7 +123,7 @@ test('a node keeps its view while the partitions of others are read, and no long
   }
   expect([await read(2), await read(3)]).toEqual(['read', 'read'])
   world.time.advance(121_000)
-  expect(await read(2)).toContain('does not have the backup any more')
+  expect(await read(2)).toContain('Start the backup again')
 })
 
 test('a run that asks again gets the same cut while the nodes have it, and nobody else does', async () => {
