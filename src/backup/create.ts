@@ -81,30 +81,19 @@ export async function createBackup(
   if (source.isRescued !== true) await refuseStranger(source, to)
   const counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
   const partitions: string[][] = Array.from({ length: source.partitions }, () => [])
-  const found = new Map<FileId, FoundFile>()
   const put = async (content: Uint8Array): Promise<string> => {
     const { name, added } = await to.put(content)
     counts.bytes += content.length
     counts.addedBytes += added
     return name
   }
-  const erased = new Set<UserId>()
-  const unreadable = new Set<string>()
-  const beingNamed = new Set<string | null>()
-  const erasedBefore = new Set(before?.erased)
-  const withTheirWords = new Set<number>()
+  const seen = new SeenRows(before?.erased)
   let done = 0
   await someAtOnce(partitionsAtOnce, [...partitions.keys()], async (i) => {
     for await (const rows of chunksOf(source.rows(i + 1))) {
       for (const row of rows) {
         countRow(row, counts)
-        noteUnreadable(row, unreadable)
-        const user = erasedUserIn(row)
-        if (user !== null) erased.add(user)
-        if (isWrittenBy(row, erasedBefore)) withTheirWords.add(i)
-        const file = fileIn(row)
-        if (file !== null) found.set(file.id, { ...file, partition: i })
-        beingNamed.add(fileNamedIn(row))
+        seen.take(row, i)
       }
       partitions[i]?.push(await put(encodeEffects(rows)))
       listener.progress(counts, done, partitions.length)
@@ -113,7 +102,8 @@ export async function createBackup(
   })
   refuseEmpty(counts, before, to)
   const damage = await source.damage?.(before?.damage)
-  const wanted = [...found.values()].filter((file) => !isErasedFile(file, erased))
+  const { erased, unreadable } = seen
+  const wanted = [...seen.files.values()].filter((file) => !isErasedFile(file, erased))
   const { files, missingFiles } = await storeFiles(wanted, {
     source,
     before,
@@ -134,18 +124,44 @@ export async function createBackup(
     files,
     areFilesChecked: true,
     missingFiles,
-    ...deletedAmong(wanted, beingNamed),
+    ...deletedAmong(wanted, seen.beingNamed),
     erased: [...erased].sort(),
     ...(unreadable.size > 0 && { unreadable: [...unreadable].sort() }),
     ...(source.isRescued === true && { isRescued: true }),
     ...(damage !== undefined && { damage }),
   }
-  const cleaned = await withoutErased(manifest, before, [...found.values()], withTheirWords, to)
+  const cleaned = await withoutErased(manifest, seen, before, to)
   await to.refuseGaps(cleaned)
   await to.save(cleaned)
   // A rescue names no cluster, but the place must show that it has had a backup.
   if (origin.cluster !== undefined || before === null) await to.sign(origin.cluster ?? {})
   return cleaned
+}
+
+/** What a backup learns from its rows while it writes them. Partitions are counted from 0. */
+class SeenRows {
+  readonly files = new Map<FileId, FoundFile>()
+  readonly erased = new Set<UserId>()
+  readonly unreadable = new Set<string>()
+  /** Files to which one more name is under way. */
+  readonly beingNamed = new Set<string | null>()
+  /** Partitions that still have something that a user wrote who was erased before the last backup. */
+  readonly withTheirWords = new Set<number>()
+  readonly #erasedBefore: ReadonlySet<UserId>
+
+  constructor(erasedBefore: readonly UserId[] = []) {
+    this.#erasedBefore = new Set(erasedBefore)
+  }
+
+  take(row: Effect, partition: number): void {
+    noteUnreadable(row, this.unreadable)
+    const user = erasedUserIn(row)
+    if (user !== null) this.erased.add(user)
+    if (isWrittenBy(row, this.#erasedBefore)) this.withTheirWords.add(partition)
+    const file = fileIn(row)
+    if (file !== null) this.files.set(file.id, { ...file, partition })
+    this.beingNamed.add(fileNamedIn(row))
+  }
 }
 
 /** A name that is under way may bring a deleted file back. */
@@ -227,16 +243,14 @@ function refuseEmpty(counts: Counts, before: BackupManifest | null, to: Reposito
  */
 function withoutErased(
   manifest: BackupManifest,
+  { erased: users, files, withTheirWords }: SeenRows,
   before: BackupManifest | null,
-  files: readonly FoundFile[],
-  withTheirWords: ReadonlySet<number>,
   at: Repository,
 ): Promise<BackupManifest> {
-  const users = new Set(manifest.erased)
   const isOwn = isSameCluster(manifest.cluster, before?.cluster) !== false
   const known = new Set(isOwn ? before?.erased : [])
   const isAnyNew = [...users].some((user) => !known.has(user))
-  const theirs = files.filter((file) => isErasedFile(file, users))
+  const theirs = [...files.values()].filter((file) => isErasedFile(file, users))
   const suspects = new Set([...withTheirWords, ...theirs.map(({ partition }) => partition)])
   return eraseFromBackup(manifest, at, users, (it) => isAnyNew || suspects.has(it))
 }
