@@ -21,8 +21,6 @@
   const refusing = [400, 403, 404, 405, 413, 422]
   /** Pauses before a message is sent again, each twice the one before, ms. */
   const [firstPauseMs, longestPauseMs] = [250, 8_000]
-  /** Messages of a chat that are under way at once. A node stores them one by one, and refuses those that have waited for 2 s. */
-  const maxPerRound = 16
 
   /** How far the server's clock is ahead of this device's, ms. Clocks of phones may be wrong. */
   let aheadMs = 0
@@ -66,23 +64,10 @@
   }
 
   /**
-   * Messages of a chat that go together, when `before` tells that all earlier ones have ended. So nothing is on its way that could
-   * overtake those that a node refuses together. `isHeld`: one of them has to go again, so no new one joins.
-   * @typedef {{ before?: Promise<unknown>, ends: Promise<unknown>[], open: number, isHeld: boolean }} Round
+   * By topic, the end of the latest message, until it has come. Each message waits for the one before it: a node may refuse one for
+   * the moment and take the next. @type {Map<string, Promise<unknown>>}
    */
-  /** By topic, the latest round, until it has ended. @type {Map<string, Round>} */
-  const rounds = new Map()
-
-  /** @param {Message} message @returns {Round} */
-  const roundFor = ({ topic, head }) => {
-    // A call waits for nothing: it would ring when its caller has long given up.
-    if (head?.webrtc) return { ends: [], open: 0, isHeld: false }
-    const last = rounds.get(topic)
-    if (last && !last.isHeld && last.ends.length < maxPerRound) return last
-    const round = { before: last && Promise.allSettled(last.ends), ends: [], open: 0, isHeld: false }
-    rounds.set(topic, round)
-    return round
-  }
+  const latest = new Map()
 
   /** So a later page knows what has become of a message. @param {any} tinode @param {Message} message */
   const keep = (tinode, message) => {
@@ -106,16 +91,15 @@
     flotilla.app?.handleError(flotilla.say('Not sent: {reason}', { reason }), 'err')
   }
 
-  /** @param {any} tinode @param {Message} message @param {any[]} args @param {Round} round */
-  const sendOnce = async (tinode, message, args, round) => {
-    const earlier = [...round.ends]
+  /** @param {any} tinode @param {Message} message @param {any[]} args @param {Promise<unknown> | undefined} before */
+  const sendOnce = async (tinode, message, args, before) => {
     // The app sends it again when its chat is connected again.
     const isOver = () =>
       message._cancelled ||
       !tinode.isAuthenticated() ||
       !tinode.getTopic(message.topic)?.isSubscribed()
-    if (round.before) {
-      await round.before
+    if (before) {
+      await Promise.allSettled([before])
       if (isOver()) throw new Error('it was taken back, or its chat is not connected')
     }
     let isRenewed = false
@@ -140,12 +124,8 @@
           isRenewed = true
           continue
         }
-        round.isHeld = true
         // The SDK waits for 30 s, and some lines take longer. What comes late answers the next attempt: it has the same id.
-        const pause = error.code !== 504 && new Promise((resolve) => setTimeout(resolve, pauseMs))
-        // It stays behind the earlier ones. If they are given up, so is this one at once: the app sends all again in their order.
-        await Promise.allSettled(earlier)
-        if (!isOver()) await pause
+        if (error.code !== 504 && !isOver()) await new Promise((resolve) => setTimeout(resolve, pauseMs))
         if (isOver()) throw error
       }
     }
@@ -153,7 +133,7 @@
 
   /**
    * Of messages that are under way or stored. The app may send one twice at once. The SDK would take both attempts for one, and never
-   * end the first: its round would hold up all later messages. @type {WeakMap<Message, Promise<unknown>>}
+   * end the first: that would hold up all later messages. @type {WeakMap<Message, Promise<unknown>>}
    */
   const ends = new WeakMap()
 
@@ -161,12 +141,12 @@
   Tinode.prototype.publishMessage = function (message, ...args) {
     if (message._key === undefined) return publishMessage.call(this, message, ...args)
     if (ends.has(message)) return ends.get(message)
-    const round = roundFor(message)
-    round.open++
-    const end = sendOnce(this, message, args, round).finally(() => {
-      if (--round.open === 0 && rounds.get(message.topic) === round) rounds.delete(message.topic)
+    const { topic, head } = message
+    // A call waits for nothing: it would ring when its caller has long given up.
+    const end = sendOnce(this, message, args, head?.webrtc ? undefined : latest.get(topic)).finally(() => {
+      if (latest.get(topic) === end) latest.delete(topic)
     })
-    round.ends.push(end)
+    if (!head?.webrtc) latest.set(topic, end)
     ends.set(message, end)
     end.catch(() => ends.delete(message))
     return end

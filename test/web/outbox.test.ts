@@ -131,12 +131,18 @@ test('a long outbox keeps its order when the node refuses all that it has read',
   expect(await tab.storeAll()).toEqual(texts(300))
 })
 
-test('after a refusal for the moment, later messages go several at a time again', async () => {
+test.for([429, 503, 504])('a message that gets %i is not overtaken by the next', async (code) => {
   const tab = await new Device().tab()
-  await tab.write(...texts(40))
-  await tab.answer(40, 503)
-  while (tab.underWay.length === 1) await tab.answer(1, 202)
-  expect(tab.underWay.length).toBe(16)
+  await tab.write('m0', 'm1')
+  await tab.answer(1, code)
+  expect(await tab.storeAll()).toEqual(texts(2))
+})
+
+test('a message that is refused for good holds up no later one', async () => {
+  const tab = await new Device().tab()
+  await tab.write('m0', 'm1')
+  await tab.answer(1, 403)
+  expect(await tab.storeAll()).toEqual(['m1'])
 })
 
 test('a new message does not overtake one that waits for its turn', async () => {
@@ -160,7 +166,7 @@ test('what waits for its turn when the chat is left goes later, in its order', a
   const tab = await new Device().tab()
   await tab.write(...texts(40))
   tab.chat._attached = false
-  expect(await tab.storeAll()).toEqual(texts(16))
+  expect(await tab.storeAll()).toEqual(texts(1))
   await tab.goOn()
   expect([await tab.storeAll(), tab.said]).toEqual([texts(40), []])
 })
