@@ -251,7 +251,7 @@ describe('the client library', () => {
       write: false,
     })
     expect(warnings).toEqual([])
-    expect(outputFiles[0]!.contents.length).toBeLessThan(36_000)
+    expect(outputFiles[0]!.contents.length).toBeLessThan(36_200)
     expect(outputFiles[0]!.text).not.toMatch(/\b(Buffer|setImmediate|process)\b/)
   })
 })

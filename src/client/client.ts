@@ -14,6 +14,7 @@ import type { RequestAnswer } from './requests.ts'
 import { Subscription, type SubscribeOptions } from './subscription.ts'
 import { scheduledFrom, scheduleMessage } from './scheduled.ts'
 import type { WaitingMessage, ScheduleOptions } from './scheduled.ts'
+import { untilDecided } from './until-known.ts'
 import { realClientDeps, type ClientDeps } from './client-deps.ts'
 
 export { MessageList, type ShownMessages } from './message-list.ts'
@@ -95,6 +96,10 @@ export class FlotillaClient {
     return await this.#session.connect(timeoutMs)
   }
 
+  /**
+   * Asks again for 30 s if a node is busy or gives no answer: that leads to the same account. `user` is set if the outcome
+   * has the code 200; 300 says that an address must be proved first.
+   */
   async createAccount(account: SignUp): Promise<CallOutcome> {
     const { login, password, invitation, logIn = true } = account
     const body = {
@@ -104,7 +109,8 @@ export class FlotillaClient {
       desc: account.public === undefined ? undefined : { public: account.public },
       cred: invitation === undefined ? undefined : [{ meth: 'invite', val: invitation }],
     }
-    return await this.#login({ scheme: 'basic', login, password }, 'acc', body)
+    const secret = { scheme: 'basic', login, password } as const
+    return await untilDecided(() => this.#login(secret, 'acc', body), this.#deps)
   }
 
   async login(login: string, password: string): Promise<CallOutcome> {

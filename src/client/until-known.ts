@@ -66,3 +66,15 @@ export async function untilKnown(
   }
   return inDoubt ? noAnswer('timeout') : notSent('no connection in time')
 }
+
+/** For a request that needs no name to be carried out once. If it fails, the outcome is the last refusal. */
+export async function untilDecided(
+  attempt: () => Promise<CallOutcome>,
+  deps: ClientDeps,
+): Promise<CallOutcome> {
+  const none = { producer: '', isTimeKnown: true }
+  let last: CallOutcome | undefined
+  const noted = async (): Promise<CallOutcome> => (last = await attempt())
+  const outcome = await untilKnown(noted, none, () => none, deps, sendDeadlineMs)
+  return outcome.kind === 'fail' && last ? last : outcome
+}

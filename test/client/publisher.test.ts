@@ -24,6 +24,18 @@ test.each([
   expect(keys[2]?.producer !== keys[1]?.producer).toBe(numbers[2] === 1)
 })
 
+test('a message that is refused for the moment is not overtaken by the next', async () => {
+  const sent: unknown[] = []
+  const client = {
+    clusterTime: Date.now(),
+    publish: async (_topic: string, content: unknown) =>
+      sent.push(content) === 1 ? { kind: 'fail', code: 503 } : { kind: 'ok' },
+  }
+  const publisher = new Publisher(client as unknown as FlotillaClient)
+  await Promise.all(['a', 'b'].map((it) => publisher.publish('slf', it)))
+  expect(sent).toEqual(['a', 'a', 'b'])
+})
+
 test('a message that is no JSON does not take the next ones with it', async () => {
   const client = {
     clusterTime: Date.now(),

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { realClientDeps } from '../../src/client/client-deps.ts'
 import type { CallOutcome } from '../../src/client/outcome.ts'
-import { untilKnown } from '../../src/client/until-known.ts'
+import { untilDecided, untilKnown } from '../../src/client/until-known.ts'
+import { VirtualTime } from '../group/virtual-time.ts'
 
 const ok = { kind: 'ok', code: 202, text: 'accepted', topic: 'slf', params: {} } as const
 const lost = { kind: 'unknown', code: 0, text: 'connection lost' } as const
@@ -38,4 +39,16 @@ test.each<[string, boolean, CallOutcome[], string[], string]>([
   const renewed = () => ({ producer: 'b', isTimeKnown: true })
   const outcome = await untilKnown(attempt, sent, renewed, realClientDeps, 10_000)
   expect([outcome.kind, used]).toEqual([kind, names])
+})
+
+test.for([
+  [refused(507), { kind: 'fail', code: 507 }],
+  [lost, { kind: 'unknown' }],
+] as const)('after %j and 30 s of refusals, the outcome is %j', async ([first, outcome]) => {
+  const time = new VirtualTime()
+  const answers = [first]
+  const deps = { ...realClientDeps, clock: time, timers: time }
+  const ended = untilDecided(async () => answers.shift() ?? refused(507), deps)
+  await time.advance(32_000)
+  expect(await ended).toMatchObject(outcome)
 })
