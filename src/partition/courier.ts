@@ -51,7 +51,7 @@ export interface NumberedRecord extends DeliveryRecord {
 
 class OpenDelivery implements Errand {
   readonly record: NumberedRecord
-  readonly #courier: Courier
+  readonly courier: Courier
   tries = 0
   why = ''
   /** A replay will bring it again, behind the events before it. */
@@ -59,16 +59,16 @@ class OpenDelivery implements Errand {
 
   constructor(record: NumberedRecord, courier: Courier) {
     this.record = record
-    this.#courier = courier
+    this.courier = courier
   }
 
   get isWanted(): boolean {
-    const { isClosed, log } = this.#courier
+    const { isClosed, log } = this.courier
     return !isClosed && !this.isWithdrawn && this.record.number >= log.first
   }
 
   get isInTheWay(): boolean {
-    return this.#courier.isHeldUp
+    return this.courier.isHeldUp
   }
 
   failed(why: string): void {

@@ -15,6 +15,8 @@ export interface Errand {
   readonly isWanted: boolean
   /** True: as many deliveries are open as may be, and further ones wait for their end. */
   readonly isInTheWay?: boolean
+  /** The same for all deliveries of one partition: those that can be in each other's way. */
+  readonly courier?: object | undefined
   /** Notes for operators why the delivery is still here. */
   failed(why: string): void
 }

@@ -14,6 +14,7 @@ import { isSilent } from './notice.ts'
 import type { Notice } from './notice.ts'
 import { anyServerAttempts } from './push-way.ts'
 import type { PushWay, Sent } from './push-way.ts'
+import { beyondShare } from './share.ts'
 
 /** Requests to one push service at the same time. */
 const atOnce = 16
@@ -24,7 +25,7 @@ const maxOpen = 20_000
 /** Pause before a notice is tried again, ms; it doubles up to the second. */
 const retryMs = [500, 60_000] as const
 
-/** So long a notice for a server that a user has named may hold up the deliveries behind it, ms; up to twice as long. */
+/** So long a notice that may be parked holds up the deliveries behind it, ms; up to twice as long. */
 const holdMs = 1_000
 /** Notices of one user that go on without their deliveries. Above: further ones that are in the way are given up. */
 const maxParkedPerUser = 256
@@ -61,6 +62,8 @@ interface OpenNotice {
   readonly settle: (isDone: boolean) => void
   /** Its delivery has ended without it, so it is only in the memory of this node. */
   isParked: boolean
+  /** At its last attempt nobody could say whose the device is. */
+  isInDoubt: boolean
 }
 
 export interface DeviceSenderDeps {
@@ -81,7 +84,7 @@ export interface DeviceSenderDeps {
  * Brings notices to devices, and tries again when a push service does not take them. Of each topic a device only gets the
  * latest: one that still waits is replaced. A notice keeps its delivery open, so it survives this node. But where users
  * name the server, one that holds up other deliveries is *parked*: it lets go of its own, and is tried from memory.
- * So is one for a device of which nobody can say whose it is.
+ * So is one for a device of which nobody can say whose it is, and what a user whose devices fail has {@link beyondShare}.
  */
 export class DeviceSender {
   readonly #deps: DeviceSenderDeps
@@ -95,8 +98,6 @@ export class DeviceSender {
   readonly #latest = new Map<string, OpenNotice>()
   /** Attempts under way, likewise. There is one at a time, or a notice could overtake a later one. */
   readonly #attempts = new Map<string, Promise<Sent>>()
-  /** Those that may have to be parked, the oldest first. */
-  readonly #holding = new Set<OpenNotice>()
   /** How many are parked, by user and in all. */
   readonly #parkedOf = new Map<UserId, number>()
   #parked = 0
@@ -144,11 +145,11 @@ export class DeviceSender {
       const line = `${uid} ${device.id} ${notice.topic} ${isSilent(notice)}`
       const [since, stop] = [this.#deps.clock.monotonic(), new AbortController()]
       const what = { uid, device, notice, update, knownAt }
-      const open = { ...what, way, errand, since, stop, settle, isParked: false }
+      const open = { ...what, way, errand, since, stop, settle, isParked: false, isInDoubt: false }
       const replaced = this.#latest.get(line)
       if (replaced !== undefined) this.#end(replaced, true)
       this.#latest.set(line, open)
-      if (way.isAnyServer === true) this.#hold(open)
+      if (!this.#isClosed) this.#looking ??= this.#deps.timers.every(holdMs, () => this.#park())
       void this.#bring(line, open)
         .then(settle, reject)
         .then(() => {
@@ -234,31 +235,28 @@ export class DeviceSender {
   #end(open: OpenNotice, isDone: boolean): void {
     open.settle(isDone)
     open.stop.abort(ended)
-    this.#holding.delete(open)
     if (open.isParked) this.#setParked(open, false)
-  }
-
-  #hold(open: OpenNotice): void {
-    if (this.#isClosed) return
-    this.#holding.add(open)
-    this.#looking ??= this.#deps.timers.every(holdMs, () => this.#park())
   }
 
   /** With too many parked ones a notice keeps its delivery, and those behind it wait on the disk. */
   #park(): void {
     const now = this.#deps.clock.monotonic()
-    for (const open of this.#holding) {
-      if (now - open.since < holdMs || this.#parked >= maxOpen) break
-      if (open.errand.isInTheWay !== true) continue
+    const isInTheWay = ({ isParked, stop, errand }: OpenNotice): boolean =>
+      !isParked && !stop.signal.aborted && errand.isInTheWay === true
+    const inTheWay = this.#latest.values().filter(isInTheWay).toArray()
+    const failing = inTheWay.filter(({ device }) => this.#failures.ofDevice(device) > 0)
+    const withoutShare = inTheWay.filter(({ way, isInDoubt }) => way.isAnyServer || isInDoubt)
+    for (const open of new Set([...withoutShare, ...beyondShare(failing)])) {
+      if (this.#parked >= maxOpen) break
+      if (now - open.since < holdMs) continue
       if ((this.#parkedOf.get(open.uid) ?? 0) >= maxParkedPerUser) this.#end(open, false)
       else {
         this.#count.parked.add()
-        this.#holding.delete(open)
         this.#setParked(open, true)
         open.settle(true)
       }
     }
-    if (this.#holding.size > 0) return
+    if (this.#latest.size > 0) return
     this.#looking?.()
     this.#looking = null
   }
@@ -303,13 +301,12 @@ export class DeviceSender {
     // The login may have ended while the notice waited, or somebody else may have logged in there.
     const isOver = this.#deps.clock.now() >= (device.until ?? Infinity)
     const isTheirs = !isOver && (await this.#deps.isOf(uid, device))
+    open.isInDoubt = isTheirs === undefined
     if (isTheirs !== true) {
       pacer.leave(kind, 'unused')
       if (isTheirs === false) return { kind: 'gone' }
-      if (!open.isParked) this.#hold(open)
       return { kind: 'failed', why: 'nobody could say whose device it is', retryAfterMs: null }
     }
-    if (way.isAnyServer !== true) this.#holding.delete(open)
     try {
       sent = await way.send(uid, device, notice)
     } catch (error) {

@@ -105,6 +105,7 @@ export class SilentAccounts {
       get isInTheWay() {
         return !waiting.isParked && waiting.errand.isInTheWay === true
       },
+      courier: waiting.errand.courier,
       failed: (why) => waiting.errand.failed(why),
     }
     const complain = (error: unknown): void => {
