@@ -34,7 +34,7 @@ await post('users', { externalId: 'shop:42', public: { fn: 'Ann' } })
 // Your back end serves the page. It knows who is logged in: here it is always Ann.
 let shown
 const end = new Promise((resolve) => (shown = resolve))
-const backEnd = createServer(async (request, response) => {
+async function serve(request, response) {
   const { pathname } = new URL(request.url, 'http://localhost')
   if (pathname === '/me') {
     const { token } = await post('users/shop:42/tokens')
@@ -47,14 +47,21 @@ const backEnd = createServer(async (request, response) => {
     return response.end()
   }
   if (pathname === '/shown') {
-    response.end()
-    return shown(await text(request))
+    shown(await text(request))
+    return response.end()
   }
   const [file, type] =
     pathname === '/worker.js' ? ['worker.js', 'text/javascript'] : ['index.html', 'text/html']
-  response.writeHead(200, { 'content-type': type })
+  response.setHeader('content-type', type)
   response.end(readFileSync(new URL(`push-page/${file}`, import.meta.url)))
-})
+}
+// Anybody can send a path that is none, or break off. That must not end your program.
+const backEnd = createServer((request, response) =>
+  serve(request, response).catch((error) => {
+    console.error(`${request.url}: ${error.message}`)
+    response.writeHead(500).end()
+  }),
+)
 await new Promise((listening) =>
   backEnd.listen(Number(process.env.PORT ?? 0), '127.0.0.1', listening),
 )

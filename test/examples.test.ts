@@ -116,6 +116,21 @@ test('hooks.mjs outlives a request that breaks off', { timeout: 90_000 }, () => 
   expect(ended).toMatchObject({ stderr: '', stdout: says['hooks.mjs'], status: 0 })
 })
 
+test('push.mjs outlives odd requests, and a call that fails', { timeout: 90_000 }, () => {
+  const story = `
+    const { port } = backEnd.address()
+    const socket = (await import('node:net')).connect(port, '127.0.0.1')
+    socket.write('POST /shown HTTP/1.1\\r\\nHost: x\\r\\nContent-Length: 9\\r\\n\\r\\n{')
+    await new Promise((resolve) => backEnd.once('request', resolve))
+    socket.destroy()
+    await post('users/shop:42/suspend')
+    for (const path of ['//', '/me'])
+      console.log((await fetch('http://127.0.0.1:' + port + path)).status)
+    shown('nothing')`
+  const { stdout, status } = told('push.mjs', 'console.log(`Open', story)
+  expect([stdout.split('\n', 2), status]).toEqual([['500', '500'], 0])
+})
+
 test('growing-reply.mjs passes over the signals of a stranger', { timeout: 90_000 }, () => {
   const story = `
     const eve = await signUp('eve')
