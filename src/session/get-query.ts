@@ -53,7 +53,7 @@ export function timeOf(text: string | null | undefined): number | undefined | nu
   return new Date(text.slice(0, 10)).getUTCDate() === Number(text.slice(8, 10)) ? ms : null
 }
 
-const timePattern = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(\.\d{1,9})?(Z|[+-]\d{2}:\d{2})$/
+const timePattern = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(\.\d{1,9})?(Z|[+-]\d{2}:\d{2})$/i
 
 /** An `ims` that is further ahead than this comes from a wrong clock, ms. */
 const maxImsAheadMs = 300_000

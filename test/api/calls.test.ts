@@ -91,7 +91,7 @@ test('old messages keep their authors and times, and are written once', async ()
     { seq: 1, ts: '2019-03-01T10:00:00.000Z', content: 'Is it still there?' },
     { seq: 2, ts: '2019-03-02T09:00:00.000Z' },
   ])
-  const since = await api.get(`${path}?as=shop:9&since=2019-03-02T00:00:00Z`)
+  const since = await api.get(`${path}?as=shop:9&since=2019-03-02t00:00:00z`) // as RFC 3339 allows
   expect(since.body.messages).toMatchObject([{ seq: 2 }])
   expect((await api.get('/v1/users/shop:7/unread')).body).toEqual({ unread: 0, topics: [] })
   expect(await api.post(path, old[0])).toMatchObject({
