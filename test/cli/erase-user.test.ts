@@ -80,7 +80,7 @@ async function answer(method: string, path: string[], more: any = {}): Promise<u
     'DELETE topics': () => node.deleteMessages(name, seqs.split(',').map(Number), admin),
   }
   const answered = (await calls[`${method} ${what}`]!()) as any
-  if (answered.error === 'no-such-user') throw new AdminRefused(answered.error, name)
+  if (/^no-such-/.test(answered.error)) throw new AdminRefused(answered.error, name)
   if (!answered.ok) throw new CommandFailed('refused', JSON.stringify(answered))
   return carriedOut(`${method} ${what}`) === 'lost' ? answer(method, path, more) : answered.value
 }
@@ -311,6 +311,13 @@ test('a group that has not heard of the deletion takes nothing behind its last r
   }
   await erase()
   expect(authorsIn(team)).toEqual([anna])
+})
+
+test('a group that is deleted while it is read does not stop the command', async () => {
+  groups = [other]
+  carriedOut = (request) => request === 'GET topics' && w.ask(team, { kind: 'close-topic', admin })
+  await erase()
+  expect(w.ask(ben, { kind: 'account' })).toMatchObject({ erased: true })
 })
 
 test('a file that is gone since it was listed does not stop the command', async () => {

@@ -33,6 +33,8 @@ let out: string
 let loses: string
 /** What others do before the request is repeated. */
 let meanwhile: () => void
+/** The messages that are read from this number on. */
+let page: (low: number) => unknown[]
 
 function isLost(kind: string): boolean {
   if (kind !== loses) return false
@@ -68,6 +70,7 @@ beforeEach(async () => {
   meanwhile = () => {}
   people = new People({
     topics: { order },
+    inspection: { messages: async (_: string, low: number) => page(low) },
     clock: { now: () => w.now },
     hash: async (password: string) => password,
     deliveries: {},
@@ -198,4 +201,14 @@ test('remove-message succeeds if the message is gone already', async () => {
   beginChat()
   loses = 'erase'
   expect(await run('topic', 'remove-message', chat, '1')).toMatchObject({ removed: 1 })
+})
+
+test('remove-all-of succeeds if the topic is deleted meanwhile', async () => {
+  w.account(ben, { defacs: newUserDefaults })
+  beginChat()
+  page = (low) => {
+    w.ask(chat, { kind: 'close-topic', admin: 'another' })
+    return low === 1 ? [[1, anna, 0, null, '"hello"']] : []
+  }
+  expect(await run('topic', 'remove-all-of', chat, 'anna')).toMatchObject({ removed: 0 })
 })
