@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { createWriteStream, existsSync, renameSync, rmSync } from 'node:fs'
+import { createWriteStream, existsSync, openSync, renameSync, rmSync } from 'node:fs'
 import { once } from 'node:events'
 import { finished } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
@@ -197,7 +197,8 @@ async function writeZipped(
   refuseUnwritable(file, '--out')
   const draft = `${file}.part`
   const zip = createGzip()
-  const written = finished(zip.pipe(createWriteStream(draft, { mode: 0o600, flush: true })))
+  const fd = openSync(draft, 'w', 0o600) // now, or it could be made after a failure has removed it
+  const written = finished(zip.pipe(createWriteStream(draft, { fd, flush: true })))
   written.catch(() => {}) // told below
   try {
     await fill(async (value) => {
