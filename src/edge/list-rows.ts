@@ -7,7 +7,6 @@ import type { Distance } from './distance.ts'
 import { FairPlaces } from './fair-places.ts'
 import type { KeptPages } from './kept-pages.ts'
 import { lruCache } from './lru-cache.ts'
-import { work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
 
 /** Rows of one list that are asked for at the same time: at first and of near nodes, and at most. */
@@ -36,7 +35,7 @@ interface ListRowsDeps {
   readonly calls: Pick<Calls, 'lacksOwner'>
   readonly distance: Distance
   readonly pages: KeptPages
-  readonly debts: Pick<WorkDebts, 'charge' | 'paid'>
+  readonly debts: Pick<WorkDebts, 'paid'>
   readonly clock: Clock
   readonly timers: Timers
   readonly metrics: Metrics
@@ -166,12 +165,11 @@ export class ListRows {
     )
   }
 
-  /** 0 for small rows. Large ones are charged as they come: they may be dropped, and never be sent. */
+  /** 0 for small rows. Large ones were charged as they came (answer-work.ts), so it costs their user if they are dropped. */
   #largeBytes(payer: string, found: readonly Json[] | undefined): number {
     const bytes = found === undefined ? 0 : weightOf(found as Json)
     if (bytes <= largeRowBytes) return 0
     this.#singly.set(payer, smallInARow)
-    this.#deps.debts.charge(payer, bytes * work.byteOut)
     return bytes
   }
 

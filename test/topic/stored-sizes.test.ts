@@ -73,3 +73,14 @@ test('the description of a stranger has their whole card all the same', async ()
   const { desc } = await user.ask(topics.newChat, get({ what: ['desc'] }))
   expect(desc.public).toEqual({ fn: 'stranger', note: large })
 })
+
+test('a large row of a list is charged for its way from the owner and to the client, and no more', async () => {
+  const { world, user, topics } = await scene()
+  const { debts } = world.node(2).hub
+  world.waiting.set('1 2', 0)
+  const before = debts.chargedMs
+  user.send(topics.me, get({ what: ['sub'] }))
+  await world.settle(100)
+  const paidBytes = (debts.chargedMs - before) / work.byteOut
+  expect(paidBytes).toBeLessThan(2 * world.waiting.get('1 2')! + large.length)
+})
