@@ -11,8 +11,8 @@ import { noUser } from './accounts.ts'
 import { actAs, isClosed } from './acting.ts'
 import type { ActingUser } from './acting.ts'
 import { checkTags, tagsInBody } from './check-tags.ts'
-import { topicFactsOf } from './named-topics.ts'
-import { keepToFirst } from './once.ts'
+import { rightsIn, topicFactsOf } from './named-topics.ts'
+import { keepToFirst, wasFoundEarlier } from './once.ts'
 import { anyJson, maybe, operation, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
@@ -186,11 +186,15 @@ const remove = operation({
   says: 'Deletes a group with everything in it.',
   params: { topic: groupName },
   answer: { deleted: { type: 'boolean', description: 'false: it was gone already' } },
-  ifGone: { deleted: false },
   async run(api, call) {
-    const topic = await managedGroup(api, call)
+    const topic = await managedGroup(api, call).catch((error: unknown) => {
+      if (error instanceof Problem && error.status === 404) return null
+      throw error
+    })
+    const wasFound = await wasFoundEarlier(call, topic !== null)
     const order = { kind: 'close-topic', admin: call.by } as const
-    return { deleted: (await api.accounts.order(topic, order)) === true }
+    const isDone = topic !== null && (await api.accounts.order(topic, order)) === true
+    return { deleted: isDone || wasFound }
   },
 })
 
@@ -218,7 +222,7 @@ const invite = operation<{ readonly rights?: string }>({
     user: { type: 'string' },
     rights: maybe({
       type: 'string',
-      description: 'missing: nothing was changed, or an earlier attempt did it',
+      description: 'missing: nothing was changed',
     }),
   },
   mints: 'session',
@@ -227,14 +231,17 @@ const invite = operation<{ readonly rights?: string }>({
     const uid = await api.accounts.find(call.params['user'] ?? '')
     const mode = call.body.rights
     const sub: SetSub = { user: uid, ...(mode === undefined ? {} : { mode }) }
-    const { params } = await actAs(api.topics, user, call.id, topic, {
+    const { code, params } = await actAs(api.topics, user, call.id, topic, {
       kind: 'set',
       sub,
       byProgram: true,
       key: call.id,
     })
-    const rights = (params['acs'] as { readonly mode?: string } | undefined)?.mode
-    return { topic, user: uid, ...(rights === undefined ? {} : { rights }) }
+    if (code >= 300) return { topic, user: uid }
+    // Of a repetition the group knows only that it was carried out.
+    const said = (params['acs'] as { readonly mode?: string } | undefined)?.mode
+    const rights = said ?? modeText(await rightsIn(api, topic, { uid, level: 'auth' }))
+    return { topic, user: uid, rights }
   },
 })
 

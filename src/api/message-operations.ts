@@ -15,7 +15,7 @@ import { actAs, isClosed, publishAs } from './acting.ts'
 import type { ActingUser, CommandResult } from './acting.ts'
 import { cursorAt, oldestIn } from './cursors.ts'
 import { readerOf, rightsIn, topicFactsOf, topicFor, namedTopic } from './named-topics.ts'
-import { keepToFirst } from './once.ts'
+import { keepToFirst, wasFoundEarlier } from './once.ts'
 import { anyJson, JsonText, maybe, operation, topicText, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
@@ -301,11 +301,21 @@ const erase = operation({
     // A bot has no view but its own.
     const [topic] = await namedTopic(api, { app, params, query: bot === null ? query : {} })
     await keepToFirst(call, [params['topic'], query['as']?.toString()], [topic])
-    if (bot !== null && !(await isOwn(api, topic, seq, bot))) return { deleted: false }
+    const isFound = await (bot === null ? isThere(api, topic, seq) : isOwn(api, topic, seq, bot))
+    const wasFound = await wasFoundEarlier(call, isFound)
+    if (bot !== null && !isFound) return { deleted: wasFound }
     const erased = await api.accounts.order(topic, { kind: 'erase', seq, admin: by })
-    return { deleted: erased === true }
+    return { deleted: erased === true || wasFound }
   },
 })
+
+/** True also for one that cannot be read, which must not keep anybody from deleting it. */
+async function isThere(api: Api, topic: TopicName, seq: number): Promise<boolean> {
+  const page = await api.hub.inspection.messages(topic, seq, seq + 1)
+  if (!('why' in page)) return page.length > 0
+  if (page.why === 'internal') return true
+  throw new Problem(page.why)
+}
 
 /** A bot takes back only what it has written itself. False: the message is gone, so nobody knows whose its edits are. */
 async function isOwn(api: Api, topic: TopicName, seq: number, bot: ActingUser): Promise<boolean> {

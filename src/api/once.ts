@@ -1,4 +1,4 @@
-import { createHash, createHmac } from 'node:crypto'
+import { createHash, createHmac, randomUUID } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import { keyEntities, keyEntityName } from '../chat/idempotency-keys.ts'
 import type { KeyedRequest } from '../chat/idempotency-keys.ts'
@@ -137,6 +137,18 @@ export async function keepToFirst(
   throw new Problem('user-not-found', 'a name has passed to somebody else since the first attempt')
 }
 
+/**
+ * For a deletion, of which nothing is left that could know a repetition. Call it before the deletion. True if an earlier attempt has
+ * found what is to go: then it is the work of this call that it is gone.
+ */
+export async function wasFoundEarlier(
+  { asAtFirst }: Pick<ApiCall<never>, 'asAtFirst'>,
+  isFound: boolean,
+): Promise<boolean> {
+  const own = isFound ? randomUUID() : ''
+  return ![own, ''].includes(await asAtFirst('found', own))
+}
+
 /** Undefined: the caller has sent none. */
 export function keyIn(headers: IncomingHttpHeaders): string | undefined {
   const key = headers['idempotency-key']
@@ -152,6 +164,11 @@ export function keyForTopic(
 ): IdempotencyKey {
   const whole = hashOf(idempotencyKey === undefined ? id : `${app} ${idempotencyKey}`)
   return { key: whole.slice(0, 16), request: crc32(text) }
+}
+
+/** The same for a call whose attempts have one `id`. */
+export function keyOfId(id: string): IdempotencyKey {
+  return { key: hashOf(id).slice(0, 16), request: 0 }
 }
 
 function entityOf(key: string): string {

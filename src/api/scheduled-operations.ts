@@ -3,6 +3,7 @@ import { scheduledText } from '../edge/scheduled.ts'
 import { Unanswered } from '../edge/topics.ts'
 import { maxResultBytes } from './acting.ts'
 import { topicFor } from './named-topics.ts'
+import { keyOfId } from './once.ts'
 import { anyJson, JsonText, maybe, operation, topicText, userText } from './operation.ts'
 import type { Operation } from './operation.ts'
 import { Problem } from './problem.ts'
@@ -53,10 +54,10 @@ const remove = operation({
   params: { user: userText, topic: topicText, id: { type: 'string', maxLength: 64 } },
   answer: { deleted: { type: 'boolean', description: 'false: it was sent or deleted already' } },
   ifGone: { deleted: false },
-  async run(api, { app, by, params }) {
+  async run(api, { app, by, id, params }) {
     const { uid } = await api.accounts.lookingAfter(app, params['user'] ?? '')
     const topic = await topicFor(api, uid, params['topic'] ?? '')
-    const own = { kind: 'unschedule', uid, id: params['id'] ?? '' } as const
+    const own = { kind: 'unschedule', uid, id: params['id'] ?? '', call: keyOfId(id) } as const
     const order = app.as === undefined ? { ...own, admin: by } : own
     return { deleted: (await api.accounts.order(topic, order)) === true }
   },

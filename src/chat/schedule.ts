@@ -36,21 +36,29 @@ export function answerSchedule(s: TopicState, ask: ScheduleRequest, env: Env): E
       const isMore = s.rare.scheduled.sizeOf(ask.uid).bytes > (ask.maxBytes ?? Infinity)
       return respond(isMore ? 'more' : s.rare.scheduled.of(ask.uid))
     }
-    case 'unschedule': {
-      const gone = s.rare.scheduled.take(ask.uid, ask.id)
-      for (const it of gone) {
-        forgetFiles(s, it)
-        // If the call that scheduled it comes again, it must not come back.
-        const { id: key, request } = it
-        if (it.unsent === undefined)
-          s.rare.sentKeys.add({ key, request }, s.head.seq, env.now, true)
-      }
-      if (gone.length === 0 || ask.admin === undefined) return respond(gone.length > 0)
-      return respond(true, [audited(env, ask.admin, 'delete scheduled', s.name, `as ${ask.uid}`)])
-    }
+    case 'unschedule':
+      return unschedule(s, ask, env)
     case 'send-scheduled':
       return sendDue(s, env)
   }
+}
+
+type Removal = Extract<ScheduleRequest, { kind: 'unschedule' }>
+
+function unschedule(s: TopicState, { uid, id, admin, call }: Removal, env: Env): EntityResult {
+  const { scheduled, sentKeys } = s.rare
+  if (call !== undefined && sentKeys.find(call.key) !== undefined) return respond(true)
+  const gone = scheduled.take(uid, id)
+  if (gone.length === 0) return respond(false)
+  for (const it of gone) {
+    forgetFiles(s, it)
+    // If the call that scheduled it comes again, it must not come back.
+    const { id: key, request } = it
+    if (it.unsent === undefined) sentKeys.add({ key, request }, s.head.seq, env.now, true)
+  }
+  if (call !== undefined) sentKeys.add(call, s.head.seq, env.now, true)
+  if (admin === undefined) return respond(true)
+  return respond(true, [audited(env, admin, 'delete scheduled', s.name, `as ${uid}`)])
 }
 
 type NewMessage = Extract<ScheduleRequest, { kind: 'schedule' }>

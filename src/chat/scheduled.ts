@@ -38,6 +38,8 @@ export type ScheduleRequest =
       readonly uid: UserId
       readonly id?: string
       readonly admin?: string
+      /** With it a repetition gets the first answer. Owners up to 0.4.10 ignore it. */
+      readonly call?: IdempotencyKey
     } & OfSession)
   /** Sends some whose time has come. → SentScheduled */
   | { readonly kind: 'send-scheduled' }

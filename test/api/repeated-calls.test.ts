@@ -167,3 +167,31 @@ test('the deletion of a scheduled message stands once in the audit log', async (
     { whom: topic, detail: `as ${ann}` },
   ])
 })
+
+test('a repeated deletion says what the first one has said', async () => {
+  const { world, call, first, ann } = await shop()
+  const { topic } = await call('POST /v1/groups', { owner: ann })
+  const messages = `/v1/topics/${topic}/messages`
+  const sendAt = new Date(world.node(1).clock.now() + 60_000).toISOString()
+  const { seq } = await call(`POST ${messages}`, { from: ann, content: 'now' })
+  const { scheduled } = await call(`POST ${messages}`, { from: ann, content: 'later', sendAt })
+  const waiting = `/v1/users/${ann}/scheduled/${topic}/${scheduled}`
+  const said = []
+  for (const path of [`${messages}/${seq}`, waiting, `/v1/groups/${topic}`]) {
+    const { deleted, repeat } = await first(`DELETE ${path}`)
+    const another = async () => (await call(`DELETE ${path}`, {}, `other ${path}`)).deleted
+    said.push([deleted, (await repeat()).deleted, await another(), await another()])
+  }
+  expect(said).toEqual(Array.from({ length: 3 }, () => [true, true, false, false]))
+})
+
+test.for([undefined, 'JRW', 'JRWPASDO', 'N'])(
+  'a repeated change of a member tells the rights: %s',
+  async (rights) => {
+    const { call, first, ann, ben } = await shop()
+    const { topic } = await call('POST /v1/groups', { owner: ann })
+    const { repeat, ...answer } = await first(`PUT /v1/groups/${topic}/members/${ben}`, { rights })
+    expect(answer).toHaveProperty('rights')
+    expect(await repeat()).toEqual(answer)
+  },
+)
