@@ -64,6 +64,7 @@ export class ImportedPeople {
   async begin(): Promise<void> {
     const { externalId: pattern } = this.#deps.options
     if (pattern !== undefined && pattern.search(placeholders) < 0) throw new SameExternalId()
+    this.#checkNamesakes()
     await this.#checkSource()
     this.#known = await this.#deps.progress.people()
     this.#earlierUids = new Set([...this.#known.values()].map(({ uid }) => uid))
@@ -79,6 +80,20 @@ export class ImportedPeople {
     if (missing.length === 0) return
     if (missing.length === this.#known.size) throw new OtherCluster()
     throw new RolledBack(`the account of ${JSON.stringify(missing[0])}`)
+  }
+
+  /** Two people of Slack may have one login name. With one account, each would read the chats of the other. */
+  #checkNamesakes(): void {
+    const holders = new Map<string, OldPerson>()
+    for (const person of this.#deps.archive.people) {
+      const externalId = this.#externalIdOf(person)
+      if (externalId === undefined) continue
+      const first = holders.getOrInsert(externalId, person)
+      if (first === person || haveOneAddress(first, person)) continue
+      throw new ImportRefused(
+        `${first.id} and ${person.id} of the archive would get the same account, ${externalId}. Give one of them another name there, or put {email} or {id} into --external-id`,
+      )
+    }
   }
 
   /** With the export of another server, namesakes would share accounts, and everybody else be suspended. */
@@ -280,6 +295,10 @@ export class ImportedPeople {
       }
     }
   }
+}
+
+function haveOneAddress({ email }: OldPerson, other: OldPerson): boolean {
+  return email !== undefined && email.toLowerCase() === other.email?.toLowerCase()
 }
 
 export function isDeleted(error: unknown): boolean {

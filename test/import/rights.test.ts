@@ -90,6 +90,19 @@ test('an external id that is the same for everybody is refused', async () => {
   await expect(bring('typo', files, { externalId: 'corp:{mail}' })).rejects.toThrow('same account')
 })
 
+test('namesakes do not get one external id, unless they have the same address', async () => {
+  const exported = (...addresses: (string | undefined)[]): ExportFiles => ({
+    'users.json': addresses.map((email, i) => ({ id: `NS${i}`, name: 'sam', profile: { email } })),
+    'channels.json': [],
+  })
+  const options = { externalId: 'corp:{login}' }
+  for (const files of [exported('lee@a.org', 'fox@a.org'), exported(undefined, undefined)])
+    await expect(bring('sams', files, options)).rejects.toThrow(/NS0 and NS1 .* corp:sam/)
+  expect((await api.get('/v1/users/corp:sam')).status).toBe(404)
+  const here = await bring('sams', exported('lee@a.org', 'Lee@a.org'), options)
+  expect(here['NS1']).toBe(here['NS0'])
+})
+
 test('accounts and groups that were suspended or deleted here stop no later run', async () => {
   const users = people('H1', 'H2', 'H3', 'H4')
   const channels = [
