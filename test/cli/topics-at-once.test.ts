@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -87,6 +87,21 @@ test('another failure ends it when no request is under way, and leaves no file',
   faults = { 'grp0 2': new CommandFailed('refused', 'no majority') }
   await expect(exportAll()).rejects.toThrow('no majority')
   expect([underWay['messages'], readdirSync(folder)]).toEqual([0, []])
+})
+
+test('of two exports into one file, the one that succeeds has it for itself', async () => {
+  const users = ['anna', 'ben']
+  const out = join(folder, 'out')
+  const ends = await Promise.allSettled(users.map((who) => run('export', who, '--out', out)))
+  const [first] = gunzipSync(readFileSync(out)).toString().split('\n')
+  const succeeded = users.filter((_, i) => ends[i]!.status === 'fulfilled')
+  expect([succeeded, readdirSync(folder)]).toEqual([[JSON.parse(first!).uid], ['out']])
+})
+
+test('a draft that others could read is not used again', async () => {
+  writeFileSync(join(folder, 'out.part'), '', { mode: 0o644 })
+  await exportAll()
+  expect(statSync(join(folder, 'out')).mode & 0o077).toBe(0)
 })
 
 test('an erasure works in several topics at a time', async () => {

@@ -1,5 +1,13 @@
 import { randomUUID } from 'node:crypto'
-import { createWriteStream, existsSync, openSync, renameSync, rmSync } from 'node:fs'
+import {
+  createWriteStream,
+  existsSync,
+  fstatSync,
+  openSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from 'node:fs'
 import { once } from 'node:events'
 import { finished } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
@@ -197,7 +205,10 @@ async function writeZipped(
   refuseUnwritable(file, '--out')
   const draft = `${file}.part`
   const zip = createGzip()
-  const fd = openSync(draft, 'w', 0o600) // now, or it could be made after a failure has removed it
+  rmSync(draft, { force: true }) // another export has left it, or still writes into it
+  const fd = openSync(draft, 'wx', 0o600) // now, or it could be made after a failure has removed it
+  const { ino } = fstatSync(fd, { bigint: true })
+  const isOwn = (): boolean => statSync(draft, { bigint: true, throwIfNoEntry: false })?.ino === ino
   const written = finished(zip.pipe(createWriteStream(draft, { fd, flush: true })))
   written.catch(() => {}) // told below
   try {
@@ -207,10 +218,12 @@ async function writeZipped(
     })
     zip.end()
     await written
+    if (!isOwn())
+      throw new CommandFailed('failed', `another export has taken ${file}. Name another: --out`)
     renameSync(draft, file)
     syncName(file)
   } catch (error) {
-    rmSync(draft, { force: true })
+    if (isOwn()) rmSync(draft)
     throw error
   }
 }
