@@ -104,6 +104,10 @@ test('a draft that others could read is not used again', async () => {
   expect(statSync(join(folder, 'out')).mode & 0o077).toBe(0)
 })
 
+test.for(['delete', 'erase'])('%s warns that groups go with their owner', async (command) => {
+  await expect(run(command, 'anna')).rejects.toThrow(/groups that they own.*topic give/)
+})
+
 test('an erasure works in several topics at a time', async () => {
   await run('erase', 'anna', '--yes')
   expect(most).toMatchObject({ messages: 4, traces: 8 })

@@ -48,6 +48,15 @@ interface Erased {
 /** Progress tells of so many topics or files at a time, because each change is a line in a log. */
 const shownAtOnce = 100
 
+/** An account takes more with it than an operator would think. */
+export class DeletionUnconfirmed extends CommandFailed {
+  constructor(who: string) {
+    const others =
+      'What others wrote goes, too: in their chats of two, and in the groups that they own and that have no other admin. To keep such a group: flotilla topic give'
+    super('usage', `this cannot be undone. ${others}\nIf you mean ${who}, add --yes`)
+  }
+}
+
 /** Everything of a user that the cluster can reach, and what it cannot. */
 export const eraseCommand: CommandModule<object, EraseArguments> = {
   command: 'erase <who>',
@@ -59,9 +68,7 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       .option('yes', { type: 'boolean', describe: 'do it: nothing brings it back' })
       .option('json', jsonOption) as never,
   handler: async ({ who, yes, json, ...where }) => {
-    if (yes !== true) {
-      throw new CommandFailed('usage', `this cannot be undone. If you mean ${who}, add --yes`)
-    }
+    if (yes !== true) throw new DeletionUnconfirmed(who)
     const line = new ProgressLine()
     const found = await accountOf(who, where)
     const { uid } = found

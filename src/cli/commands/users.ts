@@ -23,7 +23,7 @@ import { writeKeptNumbers } from '../../wire/exact-numbers.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
-import { eraseCommand } from './erase-user.ts'
+import { DeletionUnconfirmed, eraseCommand } from './erase-user.ts'
 import { askForPassword, askPeople, jsonOption, lastingName, lookAt } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { smallRequestsAtOnce, TopicsUnreadable, visitWrittenIn, writtenBy } from './written-in.ts'
@@ -96,9 +96,7 @@ export function userCommand(
         .options(action.isFinal === true ? { yes } : {})
         .option('json', jsonOption) as never,
     handler: async ({ who, yes: isSure, json, ...where }) => {
-      if (action.isFinal === true && isSure !== true) {
-        throw new CommandFailed('usage', `this cannot be undone. If you mean ${who}, add --yes`)
-      }
+      if (action.isFinal === true && isSure !== true) throw new DeletionUnconfirmed(who)
       const { method, path, body } = action
       const uid = await lastingName(where, who)
       const key = randomUUID()
