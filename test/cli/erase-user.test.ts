@@ -80,7 +80,7 @@ async function answer(method: string, path: string[], more: any = {}): Promise<u
     'DELETE topics': () => node.deleteMessages(name, seqs.split(',').map(Number), admin),
   }
   const answered = (await calls[`${method} ${what}`]!()) as any
-  if (/^no-such-/.test(answered.error)) throw new AdminRefused(answered.error, name)
+  if (answered.error?.startsWith('no-such-')) throw new AdminRefused(answered.error, name)
   if (!answered.ok) throw new CommandFailed('refused', JSON.stringify(answered))
   return carriedOut(`${method} ${what}`) === 'lost' ? answer(method, path, more) : answered.value
 }
