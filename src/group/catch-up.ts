@@ -13,6 +13,8 @@ const maxBytes = 2 * 1024 * 1024
 const minBytes = 16 * 1024
 /** Appends fill a link up to here, bytes. Above: each group has only `minBytes` or one entry on its way. */
 const maxLinkBytes = 24 * 1024 * 1024
+/** One entry of each group may still be more than a link takes. No append above `minBytes` fills it beyond this, bytes. */
+const fullLinkBytes = 56 * 1024 * 1024
 /** A group that has not asked for one such time, or two, has left its share to the others, ms. */
 const periodMs = 250
 /** A node that lacks more committed entries in all its groups together is behind. A busy store lags by half as many. */
@@ -56,6 +58,14 @@ export class CatchUpWindow {
 /** Bytes of one group that may be on their way to `node` now. The whole windows of four groups would overflow the link (P10). */
 export function linkWindow(peers: PeerPort, node: RaftId): number {
   return Math.max(minBytes, maxLinkBytes - (peers.waitingBytes?.(node) ?? 0))
+}
+
+/**
+ * False if an append with so many bytes of entries must be dropped. Raft sends them again once the follower has refused a later
+ * one, and by then the link has carried what waits now.
+ */
+export function fitsLink(peers: PeerPort, node: RaftId, bytes: number): boolean {
+  return bytes <= minBytes || bytes + (peers.waitingBytes?.(node) ?? 0) <= fullLinkBytes
 }
 
 /** True while this node has so much to get or to apply, or so slow a disk, that the clients of a group would wait if it became the leader. */

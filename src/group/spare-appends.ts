@@ -5,6 +5,7 @@ import type { RaftId } from '../raft/entry.ts'
 import { payloadBytes } from '../raft/log.ts'
 import { message } from '../raft/message.ts'
 import type { Message } from '../raft/message.ts'
+import { fitsLink } from './catch-up.ts'
 import type { PeerPort } from './peer-port.ts'
 
 /** An append for a node that no quorum needs begins to wait if that node got its last one within this time, ms. */
@@ -43,6 +44,7 @@ export class SpareAppends {
   readonly #deps: SpareAppendsDeps
   readonly #followers = new Map<RaftId, Follower>()
   readonly #waited: Counter
+  readonly #unsent: Counter
 
   constructor(deps: SpareAppendsDeps) {
     this.#deps = deps
@@ -50,17 +52,23 @@ export class SpareAppends {
       'group_appends_waited_total',
       'Appends that waited for later ones, because the quorum did not need their follower',
     )
+    this.#unsent = deps.metrics.counter(
+      'group_appends_link_full_total',
+      'Large appends that are sent again later, because too much waited in their link',
+    )
   }
 
   post(group: GroupId, append: Message, isSpare: boolean): void {
     const { to } = append
+    const bytes = payloadBytes(append.entries)
+    if (!fitsLink(this.#deps.peers, to, bytes)) return this.#unsent.add()
     const follower = this.#follower(to)
     const last = follower.waiting.at(-1)
     if (last?.group === group && follows(append, last.append)) {
       follower.hasCommitted ||= append.commit > last.append.commit
       last.append = joined(last.append, append)
     } else follower.waiting.push({ group, append })
-    follower.bytes += payloadBytes(append.entries)
+    follower.bytes += bytes
     const now = this.#deps.clock.monotonic()
     const isSoon =
       now - follower.sentAt <
