@@ -40,10 +40,14 @@ export class CallLinks {
     if (waiting <= sharedFromBytes) return deps.post(owner, message)
     const key = `${owner} ${payer === '' ? message[0] : payer}`
     const [weight, now] = [linkWeight(message), deps.clock.monotonic()]
-    if (this.#shares.admits(key, weight, waiting, now)) return deps.post(owner, message)
-    const isSpared = weight <= smallWeight && isUrgent(message)
-    if (isSpared && this.#shares.takes(`${owner} urgent ${message[0]}`, weight, now))
-      return deps.post(owner, message)
+    const shares = this.#shares
+    const isTaken =
+      shares.admits(key, weight, waiting, now) ||
+      (signalOf(message) !== undefined && shares.admitsSignal(key, weight, waiting, now)) ||
+      (weight <= smallWeight &&
+        isUrgent(message) &&
+        shares.takes(`${owner} urgent ${message[0]}`, weight, now))
+    if (isTaken) return deps.post(owner, message)
     this.#refused.add()
     deps.timers.soon(() => this.#refuse(owner, [topicKinds.refused, call, 'queue-full', 0, 0]))
     return true
@@ -56,7 +60,12 @@ export class CallLinks {
  */
 function isUrgent(message: TopicMessage): boolean {
   if (message[0] === topicKinds.entityRequest) return message[3].kind === 'serial'
-  if (message[0] !== topicKinds.request) return false
+  return signalOf(message) === 'hang-up'
+}
+
+/** What the message says in a voice or video call, if it belongs to one. */
+function signalOf(message: TopicMessage): string | undefined {
+  if (message[0] !== topicKinds.request) return undefined
   const command = message[4]
-  return command.kind === 'note' && command.event === 'hang-up'
+  return command.kind === 'note' && command.what === 'call' ? command.event : undefined
 }

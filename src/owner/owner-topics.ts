@@ -7,12 +7,13 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
-import type { Events, Interest, PageMessage, Post, Reporting } from '../wire/topic-messages.ts'
+import { linkWeight } from '../wire/link-fill.ts'
+import type { Events, Interest, Post, Reporting } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import { Grace, reportMs } from './grace.ts'
 import { OwnerTopic } from './owner-topic.ts'
 import type { OwnerTopicDeps } from './owner-topic.ts'
-import { lastIfOnlyMessages, StreamLinks } from './stream-links.ts'
+import { isMessage, lastIfOnlyMessages, StreamLinks } from './stream-links.ts'
 import type { SentEvent, StreamLinksDeps } from './stream-links.ts'
 
 /** Hears an event of a topic or user once, after its commit. It must not throw. */
@@ -243,7 +244,7 @@ export class OwnerTopics {
   }
 }
 
-/** Characters of messages that travel together. The last message may exceed this. */
+/** Characters of messages and notes that travel together. The last one may exceed this. */
 const portionChars = 512 * 1024
 /** What any other event counts: all visitors of a group may be evicted at once. */
 const eventChars = 64
@@ -254,8 +255,7 @@ function portions(events: readonly SentEvent[]): (readonly SentEvent[])[] {
   let from = 0
   let chars = 0
   for (let at = 0; at < events.length; at++) {
-    const event = events[at]
-    chars += Array.isArray(event) ? (event as PageMessage)[4].length : eventChars
+    chars += charsOf(events[at]!)
     if (chars < portionChars) continue
     parts.push(events.slice(from, at + 1))
     from = at + 1
@@ -263,4 +263,9 @@ function portions(events: readonly SentEvent[]): (readonly SentEvent[])[] {
   }
   if (from < events.length) parts.push(from === 0 ? events : events.slice(from))
   return parts
+}
+
+function charsOf(event: SentEvent): number {
+  if (isMessage(event)) return event[4].length
+  return event.kind === 'info' && event.payload !== undefined ? linkWeight(event) : eventChars
 }

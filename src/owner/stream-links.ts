@@ -1,4 +1,4 @@
-import type { PresEvent, TopicEvent } from '../chat/event.ts'
+import type { InfoEvent, PresEvent, TopicEvent } from '../chat/event.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Clock, Counter, Metrics } from '../ports.ts'
 import { LinkShares, sharedFromBytes, smallWeight, linkWeight } from '../wire/link-fill.ts'
@@ -36,11 +36,17 @@ export class StreamLinks {
     const deps = this.#deps
     const waiting = deps.waitingBytes(to)
     const weight = waiting > sharedFromBytes ? linkWeight(message) : 0
-    const isTaken =
-      weight <= smallWeight ||
-      this.#shares.admits(`${to} ${message[1]}`, weight, waiting, deps.clock.monotonic())
-    if (isTaken) deps.post(to, message)
+    if (weight <= smallWeight || this.#admits(to, message, weight, waiting)) deps.post(to, message)
     else this.#sendThinned(to, message)
+  }
+
+  /** A signal takes along the messages that it comes with: it would wait at the proxy until they are fetched. */
+  #admits(to: NodeIndex, [, topic, , events]: Events, weight: number, waiting: number): boolean {
+    const now = this.#deps.clock.monotonic()
+    if (this.#shares.admits(`${to} ${topic}`, weight, waiting, now)) return true
+    const signal = events.find(isSignal)
+    if (signal === undefined) return false
+    return this.#shares.admitsSignal(`${to} signals ${signal.from}`, weight, waiting, now)
   }
 
   /** Other events keep their place among the messages: one may take away the right to read those behind it. */
@@ -79,7 +85,7 @@ function runsOf(events: readonly SentEvent[]): SentEvent[][] {
   return runs
 }
 
-function isMessage(event: SentEvent): event is PageMessage {
+export function isMessage(event: SentEvent): event is PageMessage {
   return Array.isArray(event)
 }
 
@@ -89,6 +95,10 @@ function isNews(event: SentEvent): event is PresEvent {
 
 function isAboutMessage(event: SentEvent): boolean {
   return isMessage(event) || isNews(event)
+}
+
+function isSignal(event: SentEvent): event is InfoEvent {
+  return !isMessage(event) && event.kind === 'info' && event.what === 'call'
 }
 
 function isLargeNote(event: SentEvent): boolean {

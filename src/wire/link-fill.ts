@@ -7,6 +7,8 @@
 export const sharedFromBytes = 16 * 1024 * 1024
 /** While more waits, no large call, stream or push is added, bytes. Answers to reads end sooner, so they keep out none of these. */
 export const largeUpToBytes = 40 * 1024 * 1024
+/** While more waits, no large signal of a voice or video call is added, bytes. */
+export const signalsUpToBytes = 44 * 1024 * 1024
 /** While more waits, hardly a small call is added, bytes. The rest is for Raft, and for answers. */
 export const smallUpToBytes = 48 * 1024 * 1024
 /** A message of up to this weight is small, and takes no share. */
@@ -26,6 +28,11 @@ export class LinkShares {
   admits(key: string, weight: number, waitingBytes: number, now: number): boolean {
     if (weight <= smallWeight) return waitingBytes <= smallUpToBytes
     return waitingBytes <= largeUpToBytes && this.takes(key, weight, now)
+  }
+
+  /** For a signal of a voice or video call that was not admitted. No app repeats one, so its user has a share that lasts longer. */
+  admitsSignal(key: string, weight: number, waitingBytes: number, now: number): boolean {
+    return waitingBytes <= signalsUpToBytes && this.takes(key, weight, now)
   }
 
   /** Counts against the share of `key`, however full its link is. False: that share is used up. */

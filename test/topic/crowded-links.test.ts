@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
-import { largeUpToBytes, sharedFromBytes, smallUpToBytes } from '../../src/wire/link-fill.ts'
+import { largeUpToBytes, sharedFromBytes } from '../../src/wire/link-fill.ts'
+import { signalsUpToBytes, smallUpToBytes } from '../../src/wire/link-fill.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { unheard } from './unheard.ts'
 import { Client } from './world.ts'
@@ -65,6 +66,14 @@ test('a topic gets a share of a crowded link for its notes', async () => {
   expect(added).toBeLessThan(20 * large.length)
 })
 
+test('large notes that are released together do not pass a share as one', async () => {
+  const { world, greedy } = await scene()
+  world.waiting.set(toEdge, crowded)
+  for (let i = 0; i < 40; i++) greedy.send(group, note)
+  await world.settle()
+  expect(world.waiting.get(toEdge)! - crowded).toBeLessThan(20 * large.length)
+})
+
 test('messages that a full link has not taken are fetched, once and in order', async () => {
   const { world, greedy, other } = await scene()
   world.waiting.set(toEdge, largeUpToBytes + 1)
@@ -96,20 +105,48 @@ test('who is only on `me` hears behind a full link of messages, and who wrote th
   ])
 })
 
-test('a full link takes a hang-up, of whose refusal no app would learn', async () => {
+/** Ann calls Ben, and he accepts. Meanwhile the link `full` takes nothing large. */
+async function call(full?: string) {
   const { world, greedy: ann, other: ben } = await scene()
   const chat = p2pName(ann.uid, ben.uid)
   for (const client of [ann, ben]) await client.sub(chat)
+  if (full !== undefined) world.waiting.set(full, largeUpToBytes + 1)
+  const signal = (from: Client, event: string, payload = '') => {
+    from.send(chat, { kind: 'note', what: 'call', seq: 1, event, payload })
+    return world.settle(10)
+  }
   const invite = { producer: '', n: 0, hash: 1, head: '{"webrtc":"started"}', content: '""' }
   await ann.ask(chat, { kind: 'pub', ...invite, noecho: false })
-  ben.send(chat, { kind: 'note', what: 'call', seq: 1, event: 'accept' })
-  await world.settle()
+  await signal(ben, 'accept')
+  return { world, ann, ben, signal }
+}
+
+const signalsOf = ({ got }: Client): string[] => got.flatMap(({ info }) => info?.event ?? [])
+
+test.each([toOwner, toEdge])('a call begins while others fill the link %s', async (link) => {
+  const { ann, ben, signal } = await call(link)
+  await signal(ann, 'offer', 'v=0'.repeat(3_000))
+  await signal(ben, 'answer', 'v=0'.repeat(3_000))
+  expect([signalsOf(ann), signalsOf(ben)]).toEqual([['accept', 'answer'], ['offer']])
+})
+
+test.each([toOwner, toEdge])('signals of calls do not fill the link %s', async (link) => {
+  const { world, ann, ben, signal } = await call(link)
+  for (let i = 0; i < 20; i++) await signal(ann, 'offer', large)
+  expect(signalsOf(ben).length).toBeLessThan(12)
+  await signal(ben, 'answer', large)
+  world.waiting.set(link, signalsUpToBytes + 1)
+  await signal(ben, 'offer', large)
+  expect(signalsOf(ann)).toEqual(['accept', 'answer'])
+})
+
+test('a full link takes a hang-up, of whose refusal no app would learn', async () => {
+  const { world, ann, ben, signal } = await call()
   world.waiting.set(toOwner, smallUpToBytes + 1)
-  ben.send(chat, { kind: 'note', what: 'call', seq: 1, event: 'hang-up' })
-  await world.settle()
+  await signal(ben, 'hang-up')
   world.waiting.delete(toOwner)
   await world.settle(2_000)
-  expect(ann.got.map(({ info }) => info?.event)).toContain('hang-up')
+  expect(signalsOf(ann)).toContain('hang-up')
 })
 
 test('logins stay valid while a link is full', async () => {
