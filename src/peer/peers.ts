@@ -1,4 +1,3 @@
-import type { AddressInfo, Server } from 'node:net'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { afterLull } from '../ports.ts'
 import type { Cancel, Gauge, Link, Logger, Metrics } from '../ports.ts'
@@ -8,13 +7,14 @@ import type { BulkWriter } from './bulk-writer.ts'
 import type { BulkReader } from './bulk-reader.ts'
 import type { Expulsion, HandshakeRefusal } from './handshake.ts'
 import type { BootId, PeerMembers, PeerAddress, PeerIdentity, PeerSelf } from './identity.ts'
-import { Incoming } from './incoming.ts'
+import type { Incoming } from './incoming.ts'
 import { LinkReport } from './link-report.ts'
 import { Loopback } from './loopback.ts'
 import type { LinkDeps } from './peer-link.ts'
 import type { TimeExchange } from './cluster-clock.ts'
 import { Peer } from './peer.ts'
 import { plainTransport, tlsTransport, type PeerTls } from './transport.ts'
+import { PeerServer } from './peer-server.ts'
 import { defaultPeerSettings, type PeerSettings } from './peer-settings.ts'
 import type { WitnessedLog } from './witness.ts'
 
@@ -81,7 +81,7 @@ export class Peers {
   readonly #unprovenGauge: Gauge
   readonly #plainGauge: Gauge
   readonly #peers = new Map<NodeIndex, Peer>()
-  readonly #unproven = new Set<Incoming>()
+  readonly #server: PeerServer
   /**
    * Connections of nodes that have proved the secret, and are newer than the list of members. Their messages are passed on:
    * one of them may lead meta, and then nobody else can tell this node of it.
@@ -92,7 +92,6 @@ export class Peers {
   readonly #loopback: Loopback
   /** Nodes for which messages wait until the end of this turn. */
   #dirty: Peer[] = []
-  #server: Server | null = null
   #cancelTick: Cancel
   #ticks = 0
   /** Not null while messages may wait for a write that takes them along. */
@@ -134,6 +133,7 @@ export class Peers {
       queues: options.queues,
       expelled: (reason, by) => handlers.expelled?.(reason, by),
     }
+    this.#server = new PeerServer(this.#deps, this.#incomingEvents)
     this.#bulks = new BulkTable(this.#deps, metrics, handlers.bulk?.bind(handlers))
     this.#loopback = new Loopback(
       { clock, timers },
@@ -149,29 +149,13 @@ export class Peers {
    * port.
    */
   async listen(host: string, port: number): Promise<void> {
-    const room = (): number => this.#settings.maxUnproven - this.#unproven.size
-    const server = this.#deps.transport.serve((socket) => {
-      if (this.#isClosed || room() <= 0) socket.destroy()
-      else this.#unproven.add(new Incoming(socket, this.#deps, this.#incomingEvents))
-    }, room)
-    this.#server = server
-    server.maxConnections = this.#settings.maxConnections
-    server.on('tlsClientError', (error: Error) => this.#deps.report.tlsRefused(error))
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject)
-      // Only client addresses are shared by several processes.
-      server.listen({ host, port, exclusive: true }, () => {
-        server.off('error', reject)
-        server.on('error', (error) => this.#deps.report.serverFailed(error))
-        resolve()
-      })
-    })
+    await this.#server.listen(host, port)
     this.refresh()
   }
 
   /** The port that `listen` got. 0 before. */
   get port(): number {
-    return (this.#server?.address() as AddressInfo | null)?.port ?? 0
+    return this.#server.port
   }
 
   /** The list of members has changed: connects to new ones, and closes links to those that are gone. */
@@ -283,8 +267,8 @@ export class Peers {
     this.#isClosed = true
     this.#cancelTick()
     this.#cancelLull?.()
-    this.#server?.close()
-    for (const it of [...this.#unproven, ...this.#newcomers.values()]) it.close('closed here')
+    this.#server.close()
+    for (const incoming of this.#newcomers.values()) incoming.close('closed here')
     for (const peer of this.#peers.values()) this.#drop(peer)
     this.#bulks.close()
     this.#loopback.close()
@@ -297,8 +281,6 @@ export class Peers {
       else if (incoming.peer !== null) this.#handlers.message(incoming.peer.index, message)
     },
     closed: (incoming: Incoming, why: string) => {
-      this.#unproven.delete(incoming)
-      this.#deps.report.closedIncoming(incoming.peer?.name ?? incoming.socket.remote, why)
       if (incoming.purpose === 'bulk') this.#bulks.closed(incoming, why)
       else if (incoming.peer !== null) this.#lost(incoming.peer.index, incoming, why)
     },
@@ -317,7 +299,6 @@ export class Peers {
   }
 
   #proven(incoming: Incoming, identity: PeerIdentity): HandshakeRefusal | null {
-    this.#unproven.delete(incoming)
     const peer = this.#peers.get(identity.index)
     if (peer === undefined) return this.#takeNewcomer(identity.index, incoming)
     this.#sawBoot(identity.index, identity.bootId)
@@ -384,7 +365,7 @@ export class Peers {
     for (const incoming of this.#newcomers.values()) incoming.tick(now)
     this.#plainGauge.set(plain)
     this.#queueGauge.set(waiting)
-    this.#unprovenGauge.set(this.#unproven.size)
+    this.#unprovenGauge.set(this.#server.unproven)
     this.#bulks.tick(now)
   }
 
