@@ -188,7 +188,7 @@ function sessionsOf(deps: ClientSideDeps, clients: ClientServer): SessionsOfAll 
   const sessions = new SessionsOfAll({
     own: new LiveSessions({ hub, table: clients.table, timers, now: () => clock.monotonic() }),
     others: () => deps.others(),
-    waitingBytes: (node) => deps.peers.linkTo(node)?.waitingBytes ?? 0,
+    waitingBytes: (node) => deps.peers.waitingBytes(node),
     post: (to, message) => deps.peers.post(to, message),
     bootId,
     timers,

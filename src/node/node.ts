@@ -256,7 +256,7 @@ export class FlotillaNode implements RunningNode {
       bootId: this.identity.bootId,
       partitions,
       post: (to, m) => this.#peers.post(to, m as unknown as PeerMessage, mayWait(m)),
-      waitingBytes: (node) => this.#peers.linkTo(node)?.waitingBytes ?? 0,
+      waitingBytes: (node) => this.#peers.waitingBytes(node),
       linkTo: (node) => this.#peers.linkTo(node),
       nodes: () => this.#others(),
       dataNodes: () => countDataMembers(this.#meta.state()),

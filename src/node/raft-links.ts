@@ -37,7 +37,7 @@ export class RaftLinks implements PeerPort {
   }
 
   waitingBytes(node: RaftId): number {
-    return this.#peers().linkTo(node)?.waitingBytes ?? 0
+    return this.#peers().waitingBytes(node)
   }
 
   /** Reads the Raft messages in a message of one of `kinds`. */

@@ -248,8 +248,13 @@ export class Peers {
     return this.#peers.get(node)?.bytesHeard ?? 0
   }
 
+  /** Bytes that were posted to the node and have not left yet. 0 for this node itself. */
+  waitingBytes(node: NodeIndex): number {
+    return this.#peers.get(node)?.link.waitingBytes ?? 0
+  }
+
   /** Undefined for this node itself, and for one that is no member. */
-  linkTo(node: NodeIndex): (Link & { readonly waitingBytes: number }) | undefined {
+  linkTo(node: NodeIndex): Link | undefined {
     return this.#peers.get(node)?.link
   }
 

@@ -29,9 +29,9 @@ test('each link speaks the newest version that both of its ends know', async () 
 
   /** What the note adds to the bytes that wait for a node. */
   const bytesTo = (to: number): number => {
-    const before = one.peers.linkTo(to)!.waitingBytes
+    const before = one.peers.waitingBytes(to)
     one.peers.post(to, note)
-    return one.peers.linkTo(to)!.waitingBytes - before
+    return one.peers.waitingBytes(to) - before
   }
   expect(bytesTo(2)).toBeLessThan(bytesTo(3))
   older.peers.post(1, note)

@@ -83,7 +83,7 @@ describe('messages', () => {
     one.peers.post(2, [20, 1], true)
     two.peers.post(1, [20, 0])
     await until(() => one.got.length === 1, 'a message in the other direction')
-    expect(one.peers.linkTo(2)!.waitingBytes).toBeGreaterThan(0)
+    expect(one.peers.waitingBytes(2)).toBeGreaterThan(0)
     one.peers.post(2, [20, 2])
     await until(() => two.got.length === 2, 'both to arrive')
     one.peers.post(2, [20, 3], true)

@@ -79,7 +79,9 @@ export class MovingNode extends ChaosNode {
       space: this.space,
       random: this.#dice,
       metrics: { ...noMetrics, counter: (name) => ({ add: () => world.onCount(this, name) }) },
-      peers: new RaftLinks(() => ({ post: deps.post, bytesFrom: () => 0, linkTo() {} }) as never),
+      peers: new RaftLinks(
+        () => ({ post: deps.post, bytesFrom: () => 0, waitingBytes: () => 0 }) as never,
+      ),
       bulk: { openBulk: (to, header) => world.streams.open(this, to, header) },
       options: { compactEvery: world.compactEvery },
     }))
