@@ -219,3 +219,11 @@ export interface AgentEvent {
   readonly kind: 'agent'
   readonly ua: string
 }
+
+/** True for the news of a message, which watchers get in its place. */
+export function isNews(event: {
+  readonly kind: string
+  readonly what?: string
+}): event is PresEvent & { readonly what: 'msg' } {
+  return event.kind === 'pres' && event.what === 'msg'
+}

@@ -1,3 +1,4 @@
+import { isNews } from '../chat/event.ts'
 import type { DataEvent, EvictEvent, ModesEvent, PresEvent, TopicEvent } from '../chat/event.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { MemberModes } from '../wire/topic-messages.ts'
@@ -84,10 +85,6 @@ function isMessage(event: Streamed): event is DataEvent | PassedEvent {
 
 export function isDeletion(event: Streamed): event is Deletion {
   return event.kind === 'pres' && event.what === 'del'
-}
-
-export function isNews(event: Streamed): event is PresEvent & { readonly what: 'msg' } {
-  return event.kind === 'pres' && event.what === 'msg'
 }
 
 /** The news that wait of messages below `low`, which are not fetched. Behind those of a later message they would count as old. */

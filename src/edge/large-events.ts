@@ -1,8 +1,8 @@
-import type { InfoEvent } from '../chat/event.ts'
+import { type InfoEvent, isNews } from '../chat/event.ts'
 import { jsonSize } from '../chat/json-memory.ts'
 import type { MemoryShare } from '../limits.ts'
 import { writeKeptNumbers } from '../wire/exact-numbers.ts'
-import { isDeletion, isNews } from './backlog.ts'
+import { isDeletion } from './backlog.ts'
 import type { Streamed } from './backlog.ts'
 
 /** Events up to this size are bounded by their number alone, bytes. */

@@ -1,3 +1,4 @@
+import { isNews } from '../chat/event.ts'
 import type { InfoEvent, PresEvent, TopicEvent } from '../chat/event.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Clock, Counter, Metrics } from '../ports.ts'
@@ -69,7 +70,7 @@ export function lastIfOnlyMessages(events: readonly SentEvent[]): number | null 
 
 /** A node where people only watch fetches only the last message. But apps take each as read by its author, and count from there. */
 function lastNewsOfAuthors(events: readonly SentEvent[]): PresEvent[] {
-  const news = events.filter(isNews)
+  const news = events.flatMap((event) => (!isMessage(event) && isNews(event) ? [event] : []))
   const lasts = new Map(news.map((event) => [event.act, event]))
   return news.filter((event) => lasts.get(event.act) === event)
 }
@@ -87,10 +88,6 @@ function runsOf(events: readonly SentEvent[]): SentEvent[][] {
 
 export function isMessage(event: SentEvent): event is PageMessage {
   return Array.isArray(event)
-}
-
-function isNews(event: SentEvent): event is PresEvent {
-  return !isMessage(event) && event.kind === 'pres' && event.what === 'msg'
 }
 
 function isAboutMessage(event: SentEvent): boolean {
