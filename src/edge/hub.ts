@@ -1,28 +1,26 @@
-import { rowOfRequest } from '../chat/entity-requests.ts'
 import type { EntityResponse, EntityRequest } from '../chat/ask.ts'
 import type { SessionId } from '../chat/command.ts'
 import { replies } from '../chat/replies.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { numberFloor } from '../ids/number-floor.ts'
-import { partitionOf } from '../ids/routing-key.ts'
 import { kindOf, meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { limits, MemoryShare } from '../limits.ts'
+import { MemoryShare } from '../limits.ts'
 import type { OutboxMessage } from '../chat/outcome.ts'
-import type { Clock, Logger, Timers } from '../ports.ts'
+import type { Logger } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
-import { answerWork } from './answer-work.ts'
 import type { Attachment } from './attachment.ts'
 import { KeptPages } from './kept-pages.ts'
 import { LargeEvents } from './large-events.ts'
 import { Calls } from './calls.ts'
-import type { CallsDeps, OwnerCaller } from './calls.ts'
+import type { CallsDeps } from './calls.ts'
 import type { AskEntity } from './cards.ts'
 import type { EdgeMessage, LoginTuple, Post } from '../wire/topic-messages.ts'
 import { expand, topicKinds } from '../wire/topic-messages.ts'
 import type { Distance } from './distance.ts'
+import { EntityCalls } from './entity-calls.ts'
 import { GroupCounts } from './group-counts.ts'
 import type { HeapRoom } from './heap-room.ts'
 import { Inspection } from './inspection.ts'
@@ -36,13 +34,9 @@ import { Proxies } from './proxies.ts'
 import { Publishes } from './publishes.ts'
 import { Requests } from './requests.ts'
 import { Searches } from './search.ts'
-import { hasKey, inDoubt, nullIfUnreadable, Unanswered } from './topics.ts'
-import type { Principal, Subscriber, TopicRequest, Topics } from './topics.ts'
+import type { Principal, Subscriber, TopicRequest, Topics, Unanswered } from './topics.ts'
 import { withMissed } from './with-missed.ts'
 import { WorkDebts, work } from './work-debts.ts'
-
-/** A request that is `retried` is asked again after this pause, ms. Each further pause is twice as long. */
-const firstPauseMs = 250
 
 /**
  * The edge of a node: sends requests of its sessions to the owners of their topics, and passes the
@@ -52,10 +46,8 @@ const firstPauseMs = 250
 export class Hub implements Topics {
   readonly debts: WorkDebts
   readonly #self: NodeIndex
-  readonly #count: number
-  readonly #clock: Clock
-  readonly #timers: Timers
   readonly #calls: Calls
+  readonly #entities: EntityCalls
   readonly #pressure: Pressure
   readonly #proxies: Proxies
   readonly #publishes: Publishes
@@ -82,9 +74,6 @@ export class Hub implements Topics {
     },
   ) {
     this.#self = deps.self
-    this.#count = deps.partitions
-    this.#clock = deps.clock
-    this.#timers = deps.timers
     const tell = ({ isLate, isWaitedFor }: Strain, isHeavy: boolean): void => {
       for (const node of deps.nodes())
         deps.post(node, [topicKinds.strain, isLate, isWaitedFor, isHeavy])
@@ -94,7 +83,9 @@ export class Hub implements Topics {
     this.debts = debts
     const calls = new Calls({ ...deps, floor: numberFloor(deps.bootId) })
     this.#calls = calls
-    const ask: AskEntity = (...question) => this.#ask(...question)
+    const entities = new EntityCalls({ ...deps, calls, debts })
+    this.#entities = entities
+    const ask: AskEntity = (...question) => entities.ask(...question)
     const askIfReadable: AskEntity = (...question) => this.askIfReadable(...question)
     const { partitions, clock, timers, metrics } = deps
     const share = (name: string, help: string): MemoryShare =>
@@ -106,7 +97,7 @@ export class Hub implements Topics {
       ),
     )
     this.#proxies = new Proxies({ ...deps, calls, ask, backlogs, debts })
-    const order: typeof this.order = (...request) => this.#order(...request)
+    const order: typeof this.order = (...request) => entities.order(...request)
     this.#publishes = new Publishes({ ...deps, calls, order, debts })
     const proxies = this.#proxies
     const pages = new KeptPages(
@@ -262,71 +253,16 @@ export class Hub implements Topics {
   }
 
   ask(entity: string, ask: EntityRequest, until?: number): Promise<EntityResponse | undefined> {
-    return this.#ask(entity, ask, until)
+    return this.#entities.ask(entity, ask, until)
   }
 
   order(entity: string, ask: EntityRequest, until?: number): Promise<EntityResponse | Unanswered> {
-    return this.#order(entity, ask, until)
+    return this.#entities.order(entity, ask, until)
   }
 
   /** As `ask`, for one of many: null also if the entity cannot be read. */
-  async askIfReadable(...question: Parameters<AskEntity>): ReturnType<AskEntity> {
-    return nullIfUnreadable(await this.#withRetries(...question))
-  }
-
-  async #ask(
-    entity: string,
-    ask: EntityRequest,
-    until?: number,
-    payer?: string,
-  ): Promise<EntityResponse | undefined> {
-    const answer = await this.#withRetries(entity, ask, until, payer)
-    return answer instanceof Unanswered ? undefined : answer
-  }
-
-  /**
-   * Repeats a refused question until its deadline. Who asks does not learn the reason, and would give up as if the owner were lost.
-   * A request with a `payer` gets 503 at once: its client can repeat it.
-   */
-  async #withRetries(
-    ...[entity, ask, until, payer]: Parameters<AskEntity>
-  ): Promise<EntityResponse | Unanswered> {
-    const isRetried = payer === undefined && rowOfRequest(ask).retried === true
-    const deadline = until ?? this.#clock.monotonic() + limits.requestDeadlineMs
-    for (let pauseMs = firstPauseMs; ; pauseMs *= 2) {
-      const askedAt = this.#clock.monotonic()
-      const answer = await this.#order(entity, ask, deadline, payer)
-      const isRefused = answer instanceof Unanswered && answer.why === 'queue-full'
-      // The next attempt would take as long. An overloaded owner would then work for those who have given up.
-      const now = this.#clock.monotonic()
-      if (!isRetried || !isRefused || now + pauseMs + (now - askedAt) >= deadline) return answer
-      await new Promise<void>((resolve) => this.#timers.after(pauseMs, resolve))
-    }
-  }
-
-  #order(
-    name: string,
-    ask: EntityRequest,
-    until?: number,
-    payer?: string,
-  ): Promise<EntityResponse | Unanswered> {
-    // A link would change half a character. The owner would then refuse for another partition, and name that one's owner.
-    const entity = name.replace(/\p{Surrogate}/gu, '\ufffd')
-    const forMs = until === undefined ? limits.requestDeadlineMs : until - this.#clock.monotonic()
-    return new Promise((resolve) => {
-      const caller: OwnerCaller = {
-        make: (call, _isDoubtful, term) => [topicKinds.entityRequest, call, entity, ask, term],
-        answered: (m, _isLast, isDoubtful) => {
-          if (m[0] !== topicKinds.entityResponse) return 'done'
-          if (payer !== undefined) this.debts.charge(payer, answerWork(ask, m[2]), false)
-          resolve(isDoubtful ? inDoubt(ask, m[2]) : m[2])
-          return 'done'
-        },
-        failed: (why) => resolve(new Unanswered(why)),
-      }
-      const repeat = hasKey(ask) ? 'again' : rowOfRequest(ask).repeat
-      this.#calls.begin(partitionOf(entity, this.#count), caller, forMs, repeat, payer)
-    })
+  askIfReadable(...question: Parameters<AskEntity>): ReturnType<AskEntity> {
+    return this.#entities.askIfReadable(...question)
   }
 
   // --- the cluster ---
