@@ -1,7 +1,7 @@
 import { sometimes } from '../assert.ts'
 import { J } from '../chat/access-mode.ts'
 import type { SessionId } from '../chat/command.ts'
-import type { DataEvent, ModesEvent, TopicEvent } from '../chat/event.ts'
+import type { DataEvent, TopicEvent } from '../chat/event.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -11,16 +11,16 @@ import { AttachedSessions } from './attached-sessions.ts'
 import { type Attachment, deletesMissed } from './attachment.ts'
 import { changesRights, isDeletion, maxBacklog, newsBelow, type Streamed } from './backlog.ts'
 import { thinnedOut, withoutRightsOf } from './backlog.ts'
-import { evictAll, evictRenamed, evictUser, takesOut } from './evictions.ts'
+import { evictUser, takesOut } from './evictions.ts'
 import { FanOut, newsOf } from './fan-out.ts'
 import { type KnownMembers, knownMembersOf, mayBeLeftOver } from './known-members.ts'
 import { KnownWatchers } from './known-watchers.ts'
-import { tellLostNews, tellLostNumber, tellReturn, tellRightsAgain } from './lost-news.ts'
+import { tellLostNews, tellLostNumber, tellRightsAgain } from './lost-news.ts'
 import { lostSignals, type Speaker } from './lost-signals.ts'
 import { MemberRights } from './member-rights.ts'
 import type { MemberModes, Watcher } from '../wire/topic-messages.ts'
-import { PresentMembers } from './present-members.ts'
 import type { ProxyDeps } from './proxy-deps.ts'
+import { TopicNews } from './topic-news.ts'
 
 /**
  * A topic on a node where somebody reads it. It holds the attached sessions and the watchers of
@@ -47,18 +47,16 @@ export class ProxyTopic {
   speakers: Map<UserId, Speaker> | null = null
   readonly rights = new MemberRights()
   readonly #fanOut: FanOut
+  readonly #news: TopicNews
   readonly #deps: ProxyDeps
   /** The last message that was passed on. Null until the owner has said where the stream begins. */
   #cursor: number | null = null
   /** The highest place from which the cursor has gone back, for a session that entered. */
   #rewoundFrom = 0
-  /** The last message that was announced to watchers. Unlike the cursor it never goes back. */
-  #announced = 0
   /** What waits for missed messages, or null. Its first event shows the gap, so a late page of an earlier one frees nothing. */
   #backlog: Streamed[] | null = null
   /** How many of them stayed when the messages were last taken out. That is not tried again until they have doubled. */
   #stayed = 0
-  readonly #present = new PresentMembers()
   #term: Term = 0
 
   constructor(name: TopicName, partition: GroupId, deps: ProxyDeps) {
@@ -66,11 +64,12 @@ export class ProxyTopic {
     this.partition = partition
     this.#deps = deps
     this.#fanOut = new FanOut(this, this.rights, deps)
+    this.#news = new TopicNews(this, this.#fanOut, deps)
   }
 
   /** A list of members has shown whether this one is online. */
   shownMember(member: UserId, isOnline: boolean): void {
-    this.#present.shown(member, isOnline)
+    this.#news.present.shown(member, isOnline)
   }
 
   behind(attachment: Attachment, missed: DataEvent | null): void {
@@ -96,7 +95,7 @@ export class ProxyTopic {
   grant(term: Term, uid: UserId, want: number, given: number, reader: boolean): void {
     this.#follow(term)
     this.#supersede([[uid, want, given, true, reader]])
-    this.#setRights({ uid, want, given, member: true, reader })
+    this.#news.setRights({ uid, want, given, member: true, reader })
   }
 
   /**
@@ -150,7 +149,7 @@ export class ProxyTopic {
     this.sessions.delete(sid)
     const users = () => new Set([...this.sessions.users(), ...this.watchers.keys()])
     this.rights.trim(this.sessions.size + this.watchers.size, users)
-    if (!this.#hasReaders()) this.#present.forget()
+    if (!this.#hasReaders()) this.#news.present.forget()
     if (!this.#hasReaders()) this.members = null
     if (this.isIdle) this.#deps.idle(this)
     return attachment
@@ -180,7 +179,7 @@ export class ProxyTopic {
     if (this.isUnconfirmed) this.#forgetAbsent()
     this.isUnconfirmed = false
     for (const [uid, want, given, member, reader, , read, described] of modes) {
-      this.#modes({ uid, want, given, member, reader })
+      this.#news.modes({ uid, want, given, member, reader })
       if (this.watchers.has(uid)) this.known.confirm(uid, read, described)
       if (!this.rights.has(uid, J))
         evictUser(this, { kind: 'evict', uid, unsub: false }, this.#deps)
@@ -189,7 +188,7 @@ export class ProxyTopic {
     if (seq > from) {
       sometimes(true, 'topic: a proxy caught up after its owner changed')
       // The pages overtake what waits, and the answer lacks the rights of those who were just entering.
-      for (const event of this.#backlog ?? []) if (changesRights(event)) this.#passOn(event)
+      for (const event of this.#backlog ?? []) if (changesRights(event)) this.#news.passOn(event)
       const others = this.#backlog?.filter((event) => !changesRights(event)) ?? []
       this.#backlog = [{ kind: 'passed', seq }, ...others]
       // Watchers only learn that there is something new, and the last message is enough for that.
@@ -214,18 +213,16 @@ export class ProxyTopic {
       const { want: wanted = 0, given: had = 0 } = this.rights.of(uid) ?? {}
       const differs = wanted !== want || had !== given
       this.#supersede([one], this.known.has(uid) ? differs : this.isUnconfirmed)
-      this.#modes({ uid, want, given, member, reader })
+      this.#news.modes({ uid, want, given, member, reader })
       if (this.watchers.has(uid)) this.known.confirm(uid, read, described)
     }
     this.#cursor ??= seq
   }
 
-  /** A message that came before its owner knew that `uid` is here. The numbers that watchers hear must not fall. */
+  /** A message that came before its owner knew that `uid` is here. */
   tellNews(uid: UserId, message: DataEvent): void {
     if (message.seq > this.reached) return this.receive({ kind: 'passed', seq: message.seq })
-    if (message.seq < this.#announced) return
-    this.#announced = message.seq
-    this.#fanOut.presToWatchers({ ...newsOf(message), onlyUser: uid })
+    this.#news.tellLate(uid, message)
   }
 
   events(term: Term, events: readonly TopicEvent[]): void {
@@ -268,21 +265,21 @@ export class ProxyTopic {
     // The last ones are gone, and watchers must hear of one before them: look twice as far back.
     if (low > next && messages.length === 0)
       return this.#deps.catchUp(this, Math.max(next, 2 * low - high), high)
-    if (low > next) for (const news of newsBelow(this.#backlog, low)) this.#passOn(news)
+    if (low > next) for (const news of newsBelow(this.#backlog, low)) this.#news.passOn(news)
     for (const message of messages) {
       if (message.seq <= this.cursor) continue
       if (message.seq > this.cursor + 1) this.#fanOut.flush() // a run has no holes
       this.#cursor = message.seq
       this.#fanOut.data(message)
-      if (this.#isAnnounced(message.seq)) continue
+      if (this.#news.isAnnounced(message.seq)) continue
       this.members?.wrote(message.from, message.seq)
       this.#fanOut.presToWatchers(newsOf(message))
       const signals = lostSignals(this, message, { page: messages, high }, this.#backlog ?? [])
-      for (const signal of signals) this.#passOn(signal)
+      for (const signal of signals) this.#news.passOn(signal)
     }
     this.#fanOut.flush()
     if (more) return this.#deps.catchUp(this, this.cursor + 1, high)
-    if (Math.max(this.cursor, this.#announced) < high - 1) tellLostNumber(this, this.#fanOut)
+    if (Math.max(this.cursor, this.#news.announced) < high - 1) tellLostNumber(this, this.#fanOut)
     this.#cursor = Math.max(this.cursor, high - 1)
     this.#drain()
   }
@@ -302,7 +299,7 @@ export class ProxyTopic {
   #take(event: Streamed): void {
     if (event.kind === 'passed') return this.#pass(event.seq)
     if (event.kind === 'unlisted') return this.#deps.unlisted(this, event)
-    if (event.kind !== 'data') return this.#passOn(event)
+    if (event.kind !== 'data') return this.#news.passOn(event)
     if (this.#cursor !== null && event.seq <= this.#cursor) return // seen before
     if (this.#cursor !== null && event.seq > this.#cursor + 1 && this.#hasReaders()) {
       sometimes(true, 'topic: a gap in the stream was filled')
@@ -336,65 +333,5 @@ export class ProxyTopic {
     for (const attachment of this.sessions.values())
       if (!attachment.live || this.rights.mayRead(attachment)) return true
     return false
-  }
-
-  // --- what else the stream tells ---
-
-  #passOn(event: Exclude<TopicEvent, DataEvent>): void {
-    // News about a message concern others than those who get it.
-    if (event.kind !== 'pres' || event.what !== 'msg') this.#fanOut.flush()
-    this.members?.follow(event)
-    switch (event.kind) {
-      case 'pres':
-        if (event.what === 'msg' && this.#isAnnounced(event.seq ?? 0)) return
-        this.#present.follow(event, this.#hasReaders())
-        return this.#fanOut.pres(event)
-      case 'info':
-        return this.#fanOut.info(event)
-      case 'call':
-      case 'account':
-      case 'visits-end':
-        return // for the owner alone
-      case 'invite':
-        return this.#fanOut.invite(event)
-      case 'modes':
-        return this.#modes(event)
-      case 'evict':
-        return evictUser(this, event, this.#deps)
-      case 'closed':
-        return evictAll(this, event, this.#deps)
-      case 'list':
-        return this.#deps.listChanged(this.name as string as UserId, event)
-      case 'present':
-        for (const news of this.#present.compare(event.uids, this.#hasReaders(), event.isEarly))
-          this.#fanOut.pres(news)
-        return
-      case 'members':
-        return this.members?.compare(event.members).forEach((news) => this.#passOn(news))
-      case 'agent':
-        return this.#deps.agentChanged(this.name as string as UserId, event.ua)
-    }
-  }
-
-  /** Watchers are told of each message once, also when it comes by two ways. */
-  #isAnnounced(seq: number): boolean {
-    if (seq <= this.#announced) return true
-    this.#announced = seq
-    return false
-  }
-
-  #modes(modes: Omit<ModesEvent, 'kind'>): void {
-    const { uid, want, given, member } = modes
-    const isNew = this.rights.of(uid) === undefined
-    this.#setRights(modes)
-    if ((this.name as string) === uid) this.#deps.ownRights(uid, want & given)
-    if (member && isNew) tellReturn(this, uid)
-  }
-
-  #setRights({ uid, want, given, member, reader = false }: Omit<ModesEvent, 'kind'>): void {
-    const isRenamed = this.rights.of(uid)?.reader === !reader
-    const turns = this.rights.set(uid, want, given, member, reader)
-    if (member && (isRenamed || turns)) evictRenamed(this, uid, reader, this.#deps)
-    if (turns) this.#fanOut.pauseOrGoOn(this.sessions.ofUser(uid))
   }
 }
