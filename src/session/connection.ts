@@ -58,6 +58,8 @@ export interface ConnectionListener {
   heardPong(): void
   /** The client has caught up, so `isSlow` is false again. */
   eased(): void
+  /** The connection has begun to close by itself: the session ends now. `closed` follows. */
+  forget(): void
   /** The connection is gone. Called once, and last. `code`: 1006 if it broke. */
   closed(code: number): void
 }

@@ -375,19 +375,19 @@ export class Session
   }
 
   closed(_code: number): void {
-    this.#forget()
+    this.forget()
     this.deps.table.places.leave(this.address)
   }
 
   #end(why: { code: number; reason: string }, flushing: boolean): void {
     if (this.#hasEnded) return
     // The close frame of the client can only arrive while the socket is read.
-    if (this.#forget()) this.#connection.resume()
+    if (this.forget()) this.#connection.resume()
     this.#connection.end(why.code, why.reason, flushing)
   }
 
   /** Runs once for each session, whoever closes it. Returns true if its socket was not being read. */
-  #forget(): boolean {
+  forget(): boolean {
     if (this.#hasEnded) return false
     this.#hasEnded = true
     const isPaused = this.#requests.close()

@@ -265,9 +265,13 @@ export class TranslatedClient implements ClientConnection {
 
   /** The client broke the protocol, or may not come in: closes without a word. */
   refuse(reason: string, code = protocolError): void {
-    this.end(code, reason, true)
-    // `end` is what sessions call, so the session has yet to hear of it.
-    this.gone(code)
+    this.#giveUp(code, reason, true)
+  }
+
+  /** `end` is what sessions call, so this one has yet to hear of it. Its place stays taken until the socket is gone. */
+  #giveUp(code: number, reason: string, flushing: boolean): void {
+    this.end(code, reason, flushing)
+    this.listener?.forget()
   }
 
   private write(bytes: Buffer): void {
@@ -275,9 +279,7 @@ export class TranslatedClient implements ClientConnection {
     // Nothing may follow a gap. The session only notices if it is sending just now.
     this.#hasRoom = false
     queueMicrotask(() => {
-      if (!this.#isOpen) return
-      this.end(tryAgainLater, 'too slow', false)
-      this.gone(tryAgainLater)
+      if (this.#isOpen) this.#giveUp(tryAgainLater, 'too slow', false)
     })
   }
 

@@ -55,7 +55,7 @@ async function connected(token = kimToken('ann')) {
     debts,
     memory,
   )
-  const session = { payer: 'ann', heardBytes() {}, heardMessage() {}, closed() {} }
+  const session = { payer: 'ann', heardBytes() {}, heardMessage() {}, forget() {}, closed() {} }
   client.listener = session as unknown as ConnectionListener
   client.ask = async () => ({ code: 200, text: '', ts: '', params: { user: members[0] } })
   client.send = (bytes) => void seen.sent.push(bytes)

@@ -247,3 +247,17 @@ test('P10: the next client on the connection of a proxy does not wait for the de
   proxy.socket.write(`0\r\n\r\n${from('198.51.100.2').replace('nowhere', 'v0/channels')}`)
   await proxy.until(() => proxy.received.indexOf('HTTP/1.1 403'))
 })
+
+test('P10: a client that was refused counts for its address until its connection is gone', async () => {
+  await using edge = await open({}, undefined, (client) => client.refuse('malformed'))
+  const { places } = edge.edge.table
+  const client = await upgraded(edge)
+  places.take('127.0.0.1') // of another connection
+  client.socket.write(maskedFrame(0x82, 'x'))
+  await eventually(() => edge.edge.sessions === 0)
+  const hasAtMost = (count: number): boolean => places.admits('127.0.0.1', count)
+  expect(hasAtMost(1)).toBe(false)
+  client.close()
+  await eventually(() => hasAtMost(1))
+  expect(places.size).toBe(1)
+})
