@@ -93,9 +93,11 @@ test('a listener of a list that throws holds up no other', async () => {
   cluster.publish('slf', 'usrBen', 'old')
   const list = new MessageList(client, 'slf')
   const counts: number[] = []
-  list.subscribe(fail)
+  const stop = list.subscribe(fail)
   list.subscribe(() => counts.push(list.current().messages.length))
   await vi.waitFor(() => expect([counts, uncaught]).toEqual([[1], [bug]]), 3_000)
+  // The list may still ask for older messages. It would tell of the close later, when nobody takes the error.
+  stop()
 })
 
 test.for(['stop', 'leave', 'close'] as const)(
