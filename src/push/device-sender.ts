@@ -64,6 +64,8 @@ interface OpenNotice {
   isParked: boolean
   /** At its last attempt nobody could say whose the device is. */
   isInDoubt: boolean
+  /** It has failed, or has had to rest for its device. It goes on waiting if the device takes another one. */
+  isPutOff: boolean
 }
 
 export interface DeviceSenderDeps {
@@ -145,7 +147,8 @@ export class DeviceSender {
       const line = `${uid} ${device.id} ${notice.topic} ${isSilent(notice)}`
       const [since, stop] = [this.#deps.clock.monotonic(), new AbortController()]
       const what = { uid, device, notice, update, knownAt }
-      const open = { ...what, way, errand, since, stop, settle, isParked: false, isInDoubt: false }
+      const state = { isParked: false, isInDoubt: false, isPutOff: false }
+      const open = { ...what, way, errand, since, stop, settle, ...state }
       const replaced = this.#latest.get(line)
       if (replaced !== undefined) this.#end(replaced, true)
       this.#latest.set(line, open)
@@ -198,6 +201,7 @@ export class DeviceSender {
       const restMs = this.#failures.restMs(device)
       if (restMs > 0 || (kind === 'first' && this.#failures.ofDevice(device) > 0)) {
         leave()
+        open.isPutOff ||= restMs > 0
         if (restMs > 0) await pacer.rest(restMs, signal)
         continue
       }
@@ -217,7 +221,7 @@ export class DeviceSender {
         await this.#deps.gone(uid, device)
         return true
       }
-      hasFailed = true
+      hasFailed = open.isPutOff = true
       errand.failed(sent.why)
       if (sent.kind === 'refused' || this.#latest.size - this.#parked > maxOpen) break
       await pacer.rest(pauseMs, signal)
@@ -244,9 +248,11 @@ export class DeviceSender {
     const isInTheWay = ({ isParked, stop, errand }: OpenNotice): boolean =>
       !isParked && !stop.signal.aborted && errand.isInTheWay === true
     const inTheWay = this.#latest.values().filter(isInTheWay).toArray()
-    const failing = inTheWay.filter(({ device }) => this.#failures.ofDevice(device) > 0)
+    const isFailing = ({ isPutOff, device }: OpenNotice): boolean =>
+      isPutOff || this.#failures.ofDevice(device) > 0
+    const tooMany = beyondShare(inTheWay.filter(isFailing))
     const withoutShare = inTheWay.filter(({ way, isInDoubt }) => way.isAnyServer || isInDoubt)
-    for (const open of new Set([...withoutShare, ...beyondShare(failing)])) {
+    for (const open of new Set([...withoutShare, ...tooMany])) {
       if (this.#parked >= maxOpen) break
       if (now - open.since < holdMs) continue
       if ((this.#parkedOf.get(open.uid) ?? 0) >= maxParkedPerUser) this.#end(open, false)
