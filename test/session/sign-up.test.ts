@@ -113,6 +113,16 @@ describe('an invitation', () => {
     await edge.edge.close()
   })
 
+  test('is good for a repetition that comes while the first attempt is under way', async () => {
+    const { edge, code } = await invited(1)
+    const clients = [await greeted(edge), await greeted(edge)]
+    const wish = basic('ann', [{ meth: 'invite', val: code }])
+    const [first, second] = await Promise.all(clients.map((it) => it.ask(wish)))
+    expect([first!.code, second!.code]).toEqual([201, 201])
+    expect(second!.params).toMatchObject({ user: edge.topics.logins.get('nam:basic:ann')?.uid })
+    await edge.edge.close()
+  })
+
   test('is not used while the password is hashed, and then only if it has room', async () => {
     const w = new World()
     const [hash, expiresAt] = [invitationHash('code'), w.now + 60_000]

@@ -212,7 +212,9 @@ async function make(
   const secret = login === undefined ? '' : await passwordToStore(deps, password, session.address)
   if (secret === undefined) return refusal('queue-full') // nothing was changed yet
   const giveBack = await deps.signUp.take(request, uid, deps)
-  if (typeof giveBack === 'object') return giveBack
+  // An earlier attempt may have used the invitation while this one hashed.
+  if (typeof giveBack === 'object')
+    return (await madeBefore(deps, session, account, password)) ?? giveBack
   const claim = { kind: 'login-create', account, secret, key: uid } as const
   const answer =
     login === undefined
