@@ -5,6 +5,7 @@ import { CutCheck } from './check.ts'
 import type { BackupProgress, BackupSource } from './create.ts'
 import { hasItsHash } from './file-content.ts'
 import type { Counts, BackupManifest } from './manifest.ts'
+import { refuseOvertaken } from './overtaken.ts'
 import { damageIn } from './repository.ts'
 import type { Repository } from './repository.ts'
 import { countRow, rowsIn } from './row-facts.ts'
@@ -62,6 +63,7 @@ export async function verifyBackup(
     }
     left.add(file.id)
   }
+  if (damagedFiles.length > 0) await refuseOvertaken(manifest, from)
   const usable = {
     ...manifest,
     files: files.filter(({ id }) => !left.has(id)),

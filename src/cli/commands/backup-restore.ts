@@ -3,6 +3,7 @@ import { restoreLostFiles } from '../../backup/lost-files.ts'
 import type { BackupManifest } from '../../backup/manifest.ts'
 import { findMends } from '../../backup/mending.ts'
 import { NewPlaces } from '../../backup/new-places.ts'
+import { unlessOvertaken } from '../../backup/overtaken.ts'
 import type { Repository } from '../../backup/repository.ts'
 import { restoreBackup } from '../../backup/restore.ts'
 import { SingleRestore } from '../../backup/single.ts'
@@ -113,7 +114,9 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
       const { partitions } = await to.prepare(found.id)
       const places = new NewPlaces(found.partitions.length, partitions, began, found.erased)
       // First all of it, because nobody can use half a cluster.
-      const backup = await verifyBackup(found, from, shownOn(line), places)
+      const backup = await unlessOvertaken(found, from, () =>
+        verifyBackup(found, from, shownOn(line), places),
+      )
       const { usable, faults, wrongFiles, damagedFiles } = backup
       tellMisfits(found, faults)
       // If a cluster has once lost something, none of its backups may ever fit together again.
@@ -168,10 +171,8 @@ export const drillCommand: CommandModule<
       const manifest = await from.named(id, realClock)
       tellWrongRows(manifest)
       tellMissingFiles(manifest)
-      return {
-        manifest,
-        verdict: await drill(manifest, from, { nodes, partitions }, shownOn(line)),
-      }
+      const run = () => drill(manifest, from, { nodes, partitions }, shownOn(line))
+      return { manifest, verdict: await unlessOvertaken(manifest, from, run) }
     })
     line.end()
     if (json) printJson(verdict)

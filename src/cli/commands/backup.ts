@@ -6,6 +6,7 @@ import { eraseFromAll } from '../../backup/erase.ts'
 import { backupId, futureText } from '../../backup/manifest.ts'
 import type { BackupManifest } from '../../backup/manifest.ts'
 import { backupsOfOthers } from '../../backup/other-clusters.ts'
+import { unlessOvertaken } from '../../backup/overtaken.ts'
 import { BackupUnusable } from '../../backup/seal.ts'
 import { exportBackup, showFromBackup } from '../../backup/show.ts'
 import type { BackupLine } from '../../backup/show.ts'
@@ -241,7 +242,8 @@ const verifyCommand: CommandModule<object, OneBackup> = {
       damagedFiles,
     } = await explained(async () => {
       const from = openRepository(place, keyFile)
-      return verifyBackup(await from.named(id, realClock), from, shownOn(line))
+      const found = await from.named(id, realClock)
+      return unlessOvertaken(found, from, () => verifyBackup(found, from, shownOn(line)))
     })
     line.end()
     if (json) printJson({ ...summaryOf(manifest), faults })
@@ -292,7 +294,9 @@ const showCommand: CommandModule<object, OneBackup & { name: string }> = {
       const from = openRepository(place, keyFile)
       const manifest = await from.named(id, realClock)
       tellWrongRows(manifest)
-      return printLines(showFromBackup(manifest, from, topic))
+      return unlessOvertaken(manifest, from, () =>
+        printLines(showFromBackup(manifest, from, topic)),
+      )
     })
     if (lines === 0) throw new CommandFailed('refused', `the backup has no ${name}`)
   },
@@ -307,7 +311,7 @@ const exportCommand: CommandModule<object, OneBackup> = {
       const from = openRepository(place, keyFile)
       const manifest = await from.named(id, realClock)
       tellWrongRows(manifest)
-      await printLines(exportBackup(manifest, from))
+      await unlessOvertaken(manifest, from, () => printLines(exportBackup(manifest, from)))
     }),
 }
 
