@@ -1,7 +1,9 @@
 import { readIntact } from '../files/intact.ts'
+import { partitionOf } from '../ids/routing-key.ts'
 import { hasItsHash, partsIn } from './file-content.ts'
 import type { BackupManifest, StoredFile } from './manifest.ts'
 import type { Repository } from './repository.ts'
+import { fileIn, rowsIn } from './row-facts.ts'
 import { BackupUnusable } from './seal.ts'
 
 /** A running cluster that takes the bytes of files back. */
@@ -48,7 +50,26 @@ export async function restoreLostFiles(
       }
     }
   }
-  return { files: needed.size - faults.length, faults }
+  const files = needed.size - faults.length
+  for await (const file of lackedBy(manifest, from)) {
+    if ((await readIntact(to.read(file, 0), file)) || (await to.isGone(file))) continue
+    faults.push(`${file.id}: the backup lacks it, too`)
+  }
+  return { files, faults }
+}
+
+/** The files that no node could give for a backup. Only its rows have their sizes and hashes. */
+async function* lackedBy(
+  { missingFiles, partitions }: BackupManifest,
+  from: Repository,
+): AsyncGenerator<StoredFile> {
+  const missing = new Set(missingFiles)
+  for (const partition of new Set(missingFiles.map((id) => partitionOf(id, partitions.length)))) {
+    for (const chunk of partitions[partition - 1] ?? []) {
+      const files = rowsIn(await from.get(chunk)).flatMap((row) => fileIn(row) ?? [])
+      for (const { id, facts } of files) if (missing.has(id)) yield { id, ...facts, chunks: [] }
+    }
+  }
 }
 
 async function givesEnd(cluster: FileTaker, file: StoredFile): Promise<boolean> {

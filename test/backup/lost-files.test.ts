@@ -140,6 +140,21 @@ test('a file that is damaged in the backup holds up no other, and the command fa
   expect((await Promise.all(urls.map(download))).filter((it) => it === 503)).toHaveLength(1)
 })
 
+test('the command fails while the cluster misses a file that the backup lacks, too', async () => {
+  const { place, upload, copyOf, lose, flotilla } = await begin()
+  const [lost, found, deleted] = [await upload('lost'), await upload('found'), await upload('gone')]
+  const [path, bytes] = [copyOf(found), readFileSync(copyOf(found))]
+  for (const url of [lost, found, deleted]) lose(url)
+  await expect(flotilla('backup', 'create', place)).rejects.toThrow('lacks 3 files')
+  writeFileSync(path, bytes)
+  await flotilla('file', 'delete', deleted, '--yes')
+
+  const restore = () => flotilla('backup', 'restore', place, '--files')
+  await expect(restore()).rejects.toThrow(/still lost.*\n {2}fil:\S+: the backup lacks it, too$/)
+  await flotilla('file', 'delete', lost, '--yes')
+  expect(await restore()).toMatchObject({ files: 0, faults: [] })
+})
+
 /** Returns what puts the old bytes back. Then no table shows the damage, as after a merge. */
 function damageTables(store: string): () => void {
   const paths = readdirSync(store).flatMap((it) => (it.endsWith('.ldb') ? join(store, it) : []))
@@ -290,3 +305,44 @@ test('a backup that is saved does not fail because the node is slow to tell its 
   })
   expect(await flotilla('backup', 'create', place, '--keep', '1')).toMatchObject({ removed: [] })
 })
+
+test.for([
+  ['verify', 'rows'],
+  ['verify', 'a file'],
+  ['export', 'rows'],
+] as const)('%s calls it no damage if an erasure takes %s away under it', async ([verb, what]) => {
+  const { place, upload, flotilla, offline } = await begin()
+  await upload('a file')
+  await flotilla('backup', 'create', place)
+  await flotilla('users', 'erase', 'shop:1', '--yes')
+  const { files, partitions } = await openRepository(place, undefined).named('latest', realClock)
+  const chunk = what === 'rows' ? partitions.flat()[0] : files[0]!.chunks[0]
+  onceBefore(chunk!, () => flotilla('backup', 'erase', place))
+
+  await expect(offline('backup', verb, place)).rejects.toThrow(/taken out of.*Start again$/)
+  expect(await offline('backup', 'verify', place)).toMatchObject({ files: 0, faults: [] })
+})
+
+test('nor if --keep removes the backup', async () => {
+  const { place, upload, flotilla, offline } = await begin()
+  const url = await upload('a file')
+  await flotilla('backup', 'create', place)
+  await flotilla('file', 'delete', url, '--yes')
+  const { files } = await openRepository(place, undefined).named('latest', realClock)
+  onceBefore(files[0]!.chunks[0]!, () => flotilla('backup', 'create', place, '--keep', '1'))
+
+  await expect(offline('backup', 'verify', place)).rejects.toThrow('was removed while it was read')
+})
+
+/** Holds the next reader of this chunk up until `happens` is done. */
+function onceBefore(chunk: string, happens: () => Promise<unknown>): void {
+  const get = Reflect.get(Repository.prototype, 'get')
+  const held = vi.spyOn(Repository.prototype, 'get')
+  held.mockImplementation(async function (this: Repository, name) {
+    if (name === chunk) {
+      held.mockRestore()
+      await happens()
+    }
+    return get.call(this, name)
+  })
+}
