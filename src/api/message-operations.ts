@@ -1,6 +1,7 @@
 import { J } from '../chat/access-mode.ts'
 import type { Json, PubCommand } from '../chat/command.ts'
 import { maxSearchText, textFinder } from '../chat/find-text.ts'
+import type { Shown } from '../chat/oldest-shown.ts'
 import type { IdempotencyKey } from '../chat/sent-keys.ts'
 import { maxAttachments } from '../ids/file-id.ts'
 import { meTopic, resolveTopic } from '../ids/topic-name.ts'
@@ -309,12 +310,10 @@ const erase = operation({
   },
 })
 
-/** True also for one that cannot be read, which must not keep anybody from deleting it. */
 async function isThere(api: Api, topic: TopicName, seq: number): Promise<boolean> {
-  const page = await api.hub.inspection.messages(topic, seq, seq + 1)
-  if (!('why' in page)) return page.length > 0
-  if (page.why === 'internal') return true
-  throw new Problem(page.why)
+  const ask = { kind: 'shown', low: seq, high: seq + 1 } as const
+  const shown = (await api.accounts.order(topic, ask)) as Shown | null
+  return shown !== null && shown.spans.length > 0
 }
 
 /** A bot takes back only what it has written itself. False: the message is gone, so nobody knows whose its edits are. */

@@ -195,3 +195,17 @@ test.for([undefined, 'JRW', 'JRWPASDO', 'N'])(
     expect(await repeat()).toEqual(answer)
   },
 )
+
+test('a message that is deleted is not fetched for that', async () => {
+  const { world, call, ann } = await shop()
+  const { topic } = await call('POST /v1/groups', { owner: ann })
+  const [messages, content] = [`/v1/topics/${topic}/messages`, 'x'.repeat(50_000)]
+  const { seq } = await call(`POST ${messages}`, { from: ann, content })
+  await world.settle()
+  world.waiting.set('1 2', 0)
+  const deletion = new Apis(world).call(2, `DELETE ${messages}/${seq}`, {})
+  expect(await whenDone(world, deletion)).toEqual({ deleted: true })
+  expect(world.waiting.get('1 2')).toBeLessThan(content.length)
+  for (const path of [`${messages}/${seq + 1}`, '/v1/topics/grpAAAAAAAAAAE/messages/1'])
+    expect(await call(`DELETE ${path}`, {}, path)).toEqual({ deleted: false })
+})
