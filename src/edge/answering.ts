@@ -278,7 +278,8 @@ export class Answering {
     const frames = new ListFrames(to, ts)
     const payer = payerOf(reader.subscriber)
     const own = (user: UserId) => this.#read(reader, { what: ['sub'], sub: { user } })
-    const fetch = memberRows({ payer, cards: this.#deps.cards, own, ims: part.ims })
+    const { cards, debts } = this.#deps
+    const fetch = memberRows({ payer, cards, debts, own, ims: part.ims })
     let rest: MetaPart | undefined = part
     while (rest !== undefined) {
       const rows = rest.value as readonly Row[]

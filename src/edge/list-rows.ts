@@ -165,7 +165,7 @@ export class ListRows {
     )
   }
 
-  /** 0 for small rows. Large ones were charged as they came (answer-work.ts), so it costs their user if they are dropped. */
+  /** 0 for small rows. Large ones were charged as they came (answer-work.ts, member-rows.ts), so it costs their user if they are dropped. */
   #largeBytes(payer: string, found: readonly Json[] | undefined): number {
     const bytes = found === undefined ? 0 : weightOf(found as Json)
     if (bytes <= largeRowBytes) return 0

@@ -14,6 +14,7 @@ type Row = { readonly [key: string]: Json }
 interface MemberRowsDeps {
   readonly payer: string
   readonly cards: Cards
+  readonly debts: WorkDebts
   /** Asks the group for the row of this user. Null if no answer comes. */
   readonly own: (user: UserId) => Promise<ReadAnswer | null>
   readonly ims: number | undefined
@@ -38,7 +39,7 @@ export function lightMembers(part: MetaPart, payer: string, debts: WorkDebts): M
 }
 
 /** Makes what completes a row of `{get sub}` with the public card of the member. It gives undefined if an answer is missing. */
-export function memberRows({ payer, cards, own, ims }: MemberRowsDeps) {
+export function memberRows({ payer, cards, debts, own, ims }: MemberRowsDeps) {
   return async (listed: Row, until?: number): Promise<Json[] | undefined> => {
     const user = listed['user'] as UserId
     if (listed['deleted'] !== undefined) return [listed]
@@ -46,8 +47,10 @@ export function memberRows({ payer, cards, own, ims }: MemberRowsDeps) {
       cards.card(user, payer, until),
       lightened.has(listed) ? own(user) : undefined,
     ])
+    const columns = again && ownColumnsIn(again)
+    if (columns) debts.charge(payer, weightOf(columns) * work.byteOut)
     if (card === undefined || again === null) return undefined
-    const row = again === undefined ? listed : { ...listed, ...ownColumnsIn(again) }
+    const row = columns ? { ...listed, ...columns } : listed
     if (card === null) return [row]
     // However old the card is, the client may not know a member whose row is new.
     const updated = Math.max(Number(row['updated'] ?? 0), card.updated)

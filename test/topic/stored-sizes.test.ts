@@ -84,3 +84,16 @@ test('a large row of a list is charged for its way from the owner and to the cli
   const paidBytes = (debts.chargedMs - before) / work.byteOut
   expect(paidBytes).toBeLessThan(2 * world.waiting.get('1 2')! + large.length)
 })
+
+test("a member's own large row is charged each time that it is fetched", async () => {
+  const { world, user } = await scene()
+  const { debts } = world.node(2).hub
+  const note = large.repeat(4)
+  await user.ask(group, { kind: 'set', desc: { private: { note } } })
+  world.waiting.set('1 2', 0)
+  const before = debts.chargedMs
+  user.send(group, get({ what: ['sub'] }))
+  await world.settle(100)
+  const paidBytes = (debts.chargedMs - before) / work.byteOut
+  expect(paidBytes).toBeGreaterThan(world.waiting.get('1 2')! + note.length)
+})
