@@ -10,7 +10,7 @@ import type { Effect } from '../partition/effect.ts'
 import type { Clock } from '../ports.ts'
 import { chunksOf } from './chunks.ts'
 import { refuseStranger } from './descent.ts'
-import { eraseFromBackup, isErasedFile, isWrittenBy } from './erase.ts'
+import { eraseFromBackup, isErasedFile, writtenByAny } from './erase.ts'
 import { hasItsHash } from './file-content.ts'
 import { backupId } from './manifest.ts'
 import type { ClusterName, Counts, BackupManifest, StoredFile } from './manifest.ts'
@@ -147,17 +147,17 @@ class SeenRows {
   readonly beingNamed = new Set<string | null>()
   /** Partitions that still have something that a user wrote who was erased before the last backup. */
   readonly withTheirWords = new Set<number>()
-  readonly #erasedBefore: ReadonlySet<UserId>
+  readonly #isTheirs: (row: Effect) => boolean
 
   constructor(erasedBefore: readonly UserId[] = []) {
-    this.#erasedBefore = new Set(erasedBefore)
+    this.#isTheirs = writtenByAny(erasedBefore)
   }
 
   take(row: Effect, partition: number): void {
     noteUnreadable(row, this.unreadable)
     const user = erasedUserIn(row)
     if (user !== null) this.erased.add(user)
-    if (isWrittenBy(row, this.#erasedBefore)) this.withTheirWords.add(partition)
+    if (this.#isTheirs(row)) this.withTheirWords.add(partition)
     const file = fileIn(row)
     if (file !== null) this.files.set(file.id, { ...file, partition })
     this.beingNamed.add(fileNamedIn(row))

@@ -1,7 +1,7 @@
 import { fileNamed } from '../chat/attachments.ts'
 import { decodeManifest, usageOf, usageOfAll } from '../chat/file-manifest.ts'
 import type { Manifest } from '../chat/file-manifest.ts'
-import { decodeMessage, messageFacts } from '../chat/message-row.ts'
+import { decodeMessage, messageFacts, senderTail } from '../chat/message-row.ts'
 import { Reactions } from '../chat/reactions.ts'
 import { fromJsonRow, ifReadable, numberFromKey } from '../chat/row-bytes.ts'
 import type { Row } from '../chat/entity.ts'
@@ -20,12 +20,18 @@ import { partitionOf } from '../ids/routing-key.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
 import { kindOf, soleUser } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
-import { parseUserId, userIdFromBytes } from '../ids/user-id.ts'
+import { parseUserId, readWord, userIdBytes, userIdFromBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import { decodeOutboxItem, encodeOutboxItem } from '../partition/outbox.ts'
-import { isEntityRow, isFileRow, readMailRow, rowKeyOffset } from '../partition/rows.ts'
+import {
+  isEntityRow,
+  isFileRow,
+  isMessageRow,
+  readMailRow,
+  rowKeyOffset,
+} from '../partition/rows.ts'
 import { withMail } from './added-mail.ts'
 import { ChangedRows } from './changed-rows.ts'
 import { chunksOf } from './chunks.ts'
@@ -151,10 +157,16 @@ export function authorsIn(row: TopicRow): readonly string[] {
   return authors ?? []
 }
 
-/** True for a message or reaction of one of these users. Each backup asks that of all its rows. */
-export function isWrittenBy(row: Effect, users: ReadonlySet<string>): boolean {
-  const found = users.size === 0 ? null : topicRowOf(row)
-  return found !== null && authorsIn(found).some((author) => users.has(author))
+/** Makes the test for a message or reaction of one of these users. Each backup asks that of all its rows, and most are messages. */
+export function writtenByAny(users: readonly UserId[]): (row: Effect) => boolean {
+  const names = new Set<string>(users)
+  const tails = new Set(users.map((user) => readWord(userIdBytes(user), 4)))
+  return (row) => {
+    if (users.length === 0 || row.value === null) return false
+    if (isMessageRow(row.key) && !tails.has(senderTail(row.value))) return false
+    const found = topicRowOf(row)
+    return found !== null && authorsIn(found).some((author) => names.has(author))
+  }
 }
 
 /** Rows of whole topics, as a backup would have them after the erasure of these users. It reads `rows` twice. */

@@ -140,6 +140,11 @@ export function messageFacts(
   return { from, ts, n: readTime(value, at), hash: readWord(value, at + 6) }
 }
 
+/** The last four bytes of `from` as a number, which is far quicker to get than the id. Any number if there is no sender. */
+export function senderTail(value: Uint8Array): number {
+  return readWord(value, 12)
+}
+
 /** Needs room for three bytes a character, and returns the end. Short ASCII text is copied by hand, because a call into the encoder takes longer. */
 export function writeText(bytes: Uint8Array, at: number, text: string): number {
   const length = text.length
