@@ -1,3 +1,4 @@
+import { isNews } from '../chat/event.ts'
 import type { DataEvent, ModesEvent, TopicEvent } from '../chat/event.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { evictAll, evictRenamed, evictUser } from './evictions.ts'
@@ -29,7 +30,7 @@ export class TopicNews {
   passOn(event: Exclude<TopicEvent, DataEvent>): void {
     const proxy = this.#proxy
     // News about a message concern others than those who get it.
-    if (event.kind !== 'pres' || event.what !== 'msg') this.#fanOut.flush()
+    if (!isNews(event)) this.#fanOut.flush()
     proxy.members?.follow(event)
     switch (event.kind) {
       case 'pres':
